@@ -64,7 +64,12 @@ export class SiteWatch {
 
   /** Like {@link cached}, after a refresh if one is due. Never rejects. */
   async current(staleElsewhere?: ReadonlySet<Identity>): Promise<Diagnose> {
-    const { assessor, clock } = this.#options;
+    await Promise.all([this.#refresh(), this.#options.assessor?.().prepareView()]);
+    return this.cached(staleElsewhere);
+  }
+
+  async #refresh(): Promise<void> {
+    const { clock } = this.#options;
     if (this.#loading === undefined && clock.monotonic() - this.#startedAt >= ttlMs) {
       this.#startedAt = clock.monotonic();
       // The store logs its own outages.
@@ -74,8 +79,6 @@ export class SiteWatch {
     }
     const leftMs = this.#startedAt + maxWaitMs - clock.monotonic();
     if (this.#loading !== undefined && leftMs > 0) await waitAtMost(clock, leftMs, this.#loading);
-    await assessor?.().prepareView();
-    return this.cached(staleElsewhere);
   }
 
   async #loadRefusals(): Promise<void> {

@@ -95,7 +95,7 @@ function delayEvaluations(site: Awaited<ReturnType<typeof assessedSite>>, delay:
   site.evaluator.assess.mockImplementation((...args) => delay().then(() => assess(...args)));
 }
 
-test('the first view after a small change shows its result', async () => {
+test('a diagnosis waits for the evaluations of a small change', async () => {
   const { site, edit } = await settledSite();
   delayEvaluations(site, setImmediate);
   await edit({ lb: 'other', web: `{% comment %}note{% endcomment %}${files.web}` });
@@ -108,14 +108,15 @@ test('the first view after a small change shows its result', async () => {
   ]);
 });
 
-test('a view stops waiting for an evaluation that hangs', async () => {
+test('views wait only once for an evaluation that hangs', async () => {
   const { site, edit } = await settledSite();
   delayEvaluations(site, () => new Promise(() => {}));
   await edit({ lb: 'other' });
-  const view = site.site.current();
+  const first = site.site.current();
   await setImmediate();
   await site.clock.advance(500);
-  expect((await view)(site.record('lb1'))).toMatchObject({ findings: [{ code: 'BEING_CHECKED' }] });
+  for (const diagnose of [await first, await site.site.current()])
+    expect(diagnose(site.record('lb1'))).toMatchObject({ findings: [{ code: 'BEING_CHECKED' }] });
 });
 
 test('a view does not wait for the evaluation of a large change', async () => {

@@ -30,7 +30,7 @@ const maxMessageLength = 200;
 const maxSettleMs = 2_000;
 /** A view that follows a change must not report stale nodes as WELL. This covers the scan of about 20,000 nodes. */
 const maxScanWaitMs = 250;
-/** Waiting for a longer queue would only delay each page of a list. */
+/** After a scan, views wait for at most this many evaluations. A longer queue would not finish in time. */
 const smallChange = { maxNodes: 100, maxWaitMs: 500 };
 const scanSliceMs = 5;
 
@@ -48,6 +48,8 @@ export class Assessor {
   #scanning: Promise<void> | undefined;
   #working: Promise<void> | undefined;
   #timer: Timer | undefined;
+  /** Monotonic milliseconds. All views share it, so that a store that hangs does not delay each of them. */
+  #viewDeadline = Number.NEGATIVE_INFINITY;
 
   constructor(options: AssessorOptions) {
     this.#options = options;
@@ -97,12 +99,17 @@ export class Assessor {
     await this.#scanning;
   }
 
-  /** Waits briefly for the scan, and for the result of a small change, so that unaffected nodes keep their health. Never rejects. */
+  /**
+   * Waits briefly for the scan and for the evaluations of a small change, so that a view does not show unaffected nodes
+   * as BEING_CHECKED. Never rejects.
+   */
   async prepareView(): Promise<void> {
     const { clock } = this.#options;
     await waitAtMost(clock, maxScanWaitMs, this.scan());
-    if (this.#stale.size === 0 || this.#stale.size > smallChange.maxNodes) return;
-    await waitAtMost(clock, smallChange.maxWaitMs, this.#work());
+    if (this.#working === undefined) return;
+    if (this.#stale.size + this.#changed.size > smallChange.maxNodes) return;
+    const leftMs = this.#viewDeadline - clock.monotonic();
+    if (leftMs > 0) await waitAtMost(clock, leftMs, this.#working);
   }
 
   /** Waits briefly until the assessments cover the current profiles. Never rejects. */
@@ -129,6 +136,7 @@ export class Assessor {
       if (basis === this.#scannedWith) return;
       this.#scannedWith = basis;
       await this.#scanWith(basis);
+      this.#viewDeadline = this.#options.clock.monotonic() + smallChange.maxWaitMs;
       void this.#work();
     }
   }
