@@ -60,7 +60,7 @@ test('restores the files with their modes, and lists those that it left out', as
   expect(snapshot(site)).toEqual(before);
 });
 
-test('warns before the site outgrows a backup, and keeps the last one when it has', async () => {
+test('warns near the directory limit, and keeps the previous backup above it', async () => {
   const { site, file, run } = await siteToBackUp();
   const addDirectories = (from: number, to: number) => {
     for (let index = from; index < to; index += 1) mkdirSync(join(site, `d${index}`));

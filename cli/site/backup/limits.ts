@@ -22,7 +22,10 @@ const ofSite = {
   subject: "the site's directory",
   advice: 'move large directories, such as secrets_dir, out of the site and back them up separately',
 };
-const ofStore = { subject: 'the store', advice: 'keep fewer events, or forget unused names' };
+const ofStore = {
+  subject: 'the store',
+  advice: 'lower events.max_count, or run "slipway identity forget" for unused names',
+};
 
 const limits: readonly Limit[] = [
   { ...ofSite, measure: 'files', max: 20_000, text: '20000 files' },
@@ -45,6 +48,6 @@ export function limitWarnings(size: BackupSize): string[] {
   return limits.flatMap(({ measure, max, text, subject, advice }) => {
     const percent = Math.floor((100 * size[measure]) / max);
     if (percent < warningPercent) return [];
-    return `${subject} has reached ${percent}% of the limit of ${text}, above which backups fail; ${advice}`;
+    return `${subject} has reached ${percent}% of the limit of ${text}. Backups fail above the limit, so ${advice}`;
   });
 }

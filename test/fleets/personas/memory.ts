@@ -12,7 +12,7 @@ interface Limit {
 
 type Limits = Readonly<Record<ServiceName, Limit>>;
 
-/** Limits on the heap after garbage collection. The mock node's is higher, because it simulates all nodes. */
+/** Limits on the heap without the young generation. The mock node's is higher, because it simulates all nodes. */
 const heap: Limits = {
   discovery: { idle: 60, perNode: 0.02 },
   provisioner: { idle: 60, perNode: 0.02 },
