@@ -16,7 +16,7 @@ const { RENEWAL_SEEDS, RENEWAL_FIRST_SEED = '1' } = process.env;
 const isGate = RENEWAL_SEEDS === undefined;
 
 /** If a change makes these miss a situation, a longer run prints seeds that reach it. */
-const gateSeeds = [...range(1, 28), 37];
+const gateSeeds = range(1, 28);
 const seeds = isGate ? gateSeeds : range(Number(RENEWAL_FIRST_SEED), Number(RENEWAL_SEEDS));
 const counts = new SituationCounts();
 

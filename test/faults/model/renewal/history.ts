@@ -9,6 +9,8 @@ import { type Interruption, type Sequence, type Theme, usualWeights } from './th
 
 const steps = 16;
 const pausesMs = [0, 300, 3_000, 20_000, minuteMs, 2 * minuteMs, 6 * minuteMs, 40 * minuteMs] as const;
+/** How long an interruption waits for its call. A rollout may update other nodes first. */
+const waitMinutes = { forceUpdate: 1, reprovision: 1, rollOut: 20, renewal: 120 } as const;
 const skipped = (process.env.RENEWAL_SKIP ?? '').split(',');
 
 /** Returns once the faults have stopped. Skipping a kind of action leaves the other steps as they are. */
@@ -89,8 +91,7 @@ async function interrupt({ action, during, at: point }: Interruption, step: Step
     return [{ kind: 'DO', when, act }];
   };
   if (during !== 'renewal') await perform(during, step);
-  for (let left = during === 'renewal' ? 120 : 1; isArmed && left > 0; left--)
-    await simulation.advance(minuteMs);
+  for (let left = waitMinutes[during]; isArmed && left > 0; left--) await simulation.advance(minuteMs);
   isArmed = false;
 }
 

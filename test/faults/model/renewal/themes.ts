@@ -6,7 +6,7 @@ import type { ActionName } from './actions.js';
 /** An action that happens at one of a run's calls or hooks. */
 export interface Interruption {
   readonly action: ActionName;
-  readonly during: 'forceUpdate' | 'reprovision' | 'renewal';
+  readonly during: 'forceUpdate' | 'reprovision' | 'renewal' | 'rollOut';
   readonly at: FaultPoint;
 }
 
@@ -86,6 +86,7 @@ export const themes: readonly Theme[] = [
     sequences: [
       ['absence', 'rollOut', 'editFile'],
       ['disturbProxy', 'editSecret', 'updateAll'],
+      [{ action: 'pause', during: 'rollOut', at: 'Configure' }],
     ],
   },
   {
