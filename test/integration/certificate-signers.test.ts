@@ -1,13 +1,12 @@
 // Tests the signers with real files, a real Vault server and the real ssh-keygen.
 
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
 import { createAuthorities } from '../../cli/site/certs/authorities.js';
 import { sitePaths } from '../../cli/site/file-table.js';
 import {
@@ -25,6 +24,7 @@ import { silentLogger } from '../../shared/telemetry/logger.js';
 import { expiryOf, parseCertificates } from '../../shared/tls/certificate-chain.js';
 import { parseSshKey } from '../../shared/trust/ssh.js';
 import { dayMs, makeAuthority } from '../support/certificates.js';
+import { hasVault, startVaultServer } from '../support/servers/vault.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
 const identity = 'web1.example.net' as Identity;
@@ -154,39 +154,14 @@ test('defers if the server redirects, hangs or sends nonsense, and never reveals
 
 /** Starts a server with an empty PKI engine. `vault` runs a command against it. */
 async function startVault() {
-  const home = temporaryDirectory();
-  const address = `127.0.0.1:${(await freePorts(['vault'])).vault}`;
-  const [url, ca_file] = [`https://${address}`, join(home, 'vault-ca.pem')];
-  const env = {
-    PATH: process.env.PATH,
-    HOME: home,
-    VAULT_ADDR: url,
-    VAULT_CACERT: ca_file,
-    VAULT_TOKEN: 'root',
-  };
-  const flags = [
-    '-dev-tls',
-    `-dev-tls-cert-dir=${home}`,
-    '-dev-root-token-id=root',
-    `-dev-listen-address=${address}`,
-  ];
-  const server = spawn('vault', ['server', ...flags], {
-    env: { PATH: env.PATH, HOME: home },
-    stdio: ['ignore', 'pipe', 'ignore'],
-  });
-  onTestFinished(() => void server.kill('SIGKILL'));
-  let output = '';
-  server.stdout.on('data', (chunk) => {
-    output += chunk;
-  });
-  await expect.poll(() => output).toContain('Root Token');
-  const vault = (line: string) => execFileSync('vault', line.split(' '), { env, encoding: 'utf8' });
+  const { run: vault, url, caFile: ca_file, stop } = await startVaultServer();
+  onTestFinished(stop);
   vault('secrets enable pki');
   return { vault, url, ca_file };
 }
 
 test('signs through Vault, and defers while its token has expired or it is sealed', async ({ skip }) => {
-  skip(isMissing('vault'), 'vault is not on the PATH; conda-forge has it');
+  skip(!hasVault, 'vault is not on the PATH; conda-forge has it');
   const { vault, url, ca_file } = await startVault();
   const root = vault(
     'write -field=certificate pki/root/generate/internal common_name=nodes key_type=ec ttl=48h',
@@ -225,7 +200,7 @@ test('signs through Vault, and defers while its token has expired or it is seale
 });
 
 test("identifies Vault's root or intermediate as the agent does, also after a rotation", async ({ skip }) => {
-  skip(isMissing('vault'), 'vault is not on the PATH; conda-forge has it');
+  skip(!hasVault, 'vault is not on the PATH; conda-forge has it');
   const { vault, url, ca_file } = await startVault();
   vault('secrets enable -path=intermediate pki');
   const newAuthority = {
@@ -297,7 +272,7 @@ test('starts with an expired CA, and uses a renewed copy as soon as it is valid'
 });
 
 test("follows the issuer of Vault's role to its end, and probes the token", async ({ skip }) => {
-  skip(isMissing('vault'), 'vault is not on the PATH; conda-forge has it');
+  skip(!hasVault, 'vault is not on the PATH; conda-forge has it');
   const { vault, url, ca_file } = await startVault();
   const newRoot = (name: string, ttl: string) =>
     vault(
