@@ -151,6 +151,8 @@ export interface Client {
   delivery(identity: string): Promise<inspection.GetDeliveryResponse>;
   /** Returns the public parts of the loaded CAs. */
   authorities(): Promise<authorities.GetAuthoritiesResponse>;
+  /** Returns the site CAs that each member and discovery instance presents and trusts. */
+  serviceAuthorities(): Promise<authorities.ListServiceAuthoritiesResponse>;
   /** Renews the nodes whose certificates have other CAs than these loaded ones. */
   approveAuthorities(
     request: Partial<authorities.ApproveAuthoritiesRequest>,

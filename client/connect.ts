@@ -233,6 +233,7 @@ export function connect(options: ConnectOptions = {}): Client {
     problems: () => call(inspection.listNodeProblems, { limit: pageSize }),
     delivery: (identity) => call(inspection.getDelivery, { identity }),
     authorities: () => call(authorities.getAuthorities, { omitNode: false, compareMembers: false }),
+    serviceAuthorities: () => call(authorities.listServiceAuthorities, {}),
     approveAuthorities: (request) =>
       call(authorities.approveAuthorities, ApproveAuthoritiesRequest.create(request)),
     pending: () => call(identities.listPendingMachines, {}),

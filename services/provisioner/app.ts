@@ -229,7 +229,14 @@ export async function createApp(
         }),
         backupService({ stores, records: provisioner.records, events: provisioner.events, log }),
         planService(provisioner.planner, cluster.peerSettings, log),
-        authorityService(trust, provisioner.caApproval, cluster.peerSettings, log),
+        authorityService({
+          sources: trust,
+          approval: provisioner.caApproval,
+          peers: cluster.peerSettings,
+          discovery: provisioner.discoveryCas,
+          member: config.member?.name,
+          log,
+        }),
         identityService({
           ...provisioner.nodeKeys,
           commands: provisioner.bindingCommands,

@@ -41,6 +41,7 @@ import {
   createUpdater,
 } from './startup/wiring/updates.js';
 import type { PresenceProbe } from './transport/presence.js';
+import type { DiscoveryCas } from './transport/sightings/discovery-cas.js';
 import type { SiteRefusals } from './transport/sightings/site-refusals.js';
 import type { CaApproval } from './updates/ca-approval.js';
 import type { StoredDeliveries } from './updates/deliveries/deliveries.js';
@@ -63,6 +64,7 @@ export interface Provisioner {
   readonly caApproval: CaApproval;
   readonly rolloutSite: RolloutSite & { readonly presence: PresenceProbe };
   readonly refusals: SiteRefusals;
+  readonly discoveryCas: DiscoveryCas;
   readonly nodeKeys: NodeKeys;
   readonly bindingCommands: BindingCommands;
   readonly revocations: Readonly<Record<RevocationKind, Revocations>>;
@@ -184,6 +186,7 @@ export function createProvisioner(
     rolloutSite: createRolloutSite(base, network, planner),
     updater,
     refusals: network.refusals,
+    discoveryCas: network.discoveryCas,
     nodeKeys,
     bindingCommands,
     ...createCredentialLists(base, network),

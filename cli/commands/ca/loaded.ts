@@ -1,4 +1,4 @@
-// Reads and approves the CAs that the provisioner has loaded.
+// Reads and approves the CAs that the services have loaded.
 
 import { status } from '@grpc/grpc-js';
 import {
@@ -6,6 +6,7 @@ import {
   AuthorityServiceService as authorities,
   type GetAuthoritiesRequest,
   type GetAuthoritiesResponse,
+  type ServiceAuthorities,
 } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { CommandError } from '../../command-error.js';
@@ -22,9 +23,26 @@ export async function fetchCas(
   try {
     return await withProvisioner(options, terminal, ({ call }) => call(authorities.getAuthorities, request));
   } catch (error) {
-    const cause = error instanceof CommandError && error.cause;
-    if (!(cause instanceof RpcError) || cause.code !== status.UNIMPLEMENTED) throw error;
-    throw new CommandError('the provisioner is too old to report its CAs; upgrade it', { cause });
+    if (!isUnimplemented(error)) throw error;
+    throw new CommandError('the provisioner is too old to report its CAs; upgrade it', {
+      cause: error.cause,
+    });
+  }
+}
+
+/** Returns undefined if the provisioner's release cannot list them. @throws CommandError */
+export async function fetchServices(
+  options: ConnectionOptions,
+  terminal: Terminal,
+): Promise<ServiceAuthorities[] | undefined> {
+  try {
+    const response = await withProvisioner(options, terminal, ({ call }) =>
+      call(authorities.listServiceAuthorities, {}),
+    );
+    return response.services;
+  } catch (error) {
+    if (isUnimplemented(error)) return undefined;
+    throw error;
   }
 }
 
@@ -35,4 +53,12 @@ export async function approveCas(
   request: ApproveAuthoritiesRequest,
 ): Promise<void> {
   await withProvisioner(options, terminal, ({ call }) => call(authorities.approveAuthorities, request));
+}
+
+function isUnimplemented(error: unknown): error is CommandError {
+  return (
+    error instanceof CommandError &&
+    error.cause instanceof RpcError &&
+    error.cause.code === status.UNIMPLEMENTED
+  );
 }

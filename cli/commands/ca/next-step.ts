@@ -1,4 +1,4 @@
-// Decides the next step of a rotation from the site's files, the provisioner's CAs and the nodes. It does no I/O.
+// Decides the next step of a rotation from the site's files, the services' CAs and the nodes. It does no I/O.
 
 import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.js';
 import type { GetAuthoritiesResponse } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
@@ -13,6 +13,7 @@ import { type CaStatement, keysOf } from '../../../shared/trust/ca-statement.js'
 import { nameCas, type Step } from '../../site/ca/rotation.js';
 import type { StoredCa } from '../../site/ca/rotation-files.js';
 import type { CaKind } from '../../site/file-table.js';
+import type { ServiceCheck } from './check-services.js';
 import { caStatus, isRejected, statementReasons } from './status.js';
 
 export interface SiteState {
@@ -20,6 +21,8 @@ export interface SiteState {
   readonly files: ReadonlyMap<CaKind, Pick<StoredCa, 'signer' | 'bundle'>>;
   readonly statements: readonly CaStatement[];
   readonly loaded: GetAuthoritiesResponse;
+  /** Set during a rotation of the site CA. */
+  readonly services?: ServiceCheck;
 }
 
 export interface LaggingNode {
@@ -56,8 +59,8 @@ export function nextStep(
     : { kind: 'STEP', step: stepAfter[last], skipped: lagging };
 }
 
-/** Returns no lines if every member has loaded the site's files. */
-export function serviceProblems({ files, statements, loaded }: SiteState): string[] {
+/** Returns no lines if every service has loaded the site's files. */
+export function serviceProblems({ files, statements, loaded, services }: SiteState): string[] {
   const stale = [...files].filter(([kind, { signer, bundle }]) => {
     const trusted = parseCertificates(loaded[kind]?.trusted.join('') ?? '');
     if (kind === 'site' && loaded.caStatement !== (statements.at(-1)?.number ?? 0)) return true;
@@ -69,6 +72,7 @@ export function serviceProblems({ files, statements, loaded }: SiteState): strin
   return [
     ...(names ? [`the provisioner has not loaded this directory's ${names}`] : []),
     ...loaded.memberDifferences,
+    ...(services?.problems ?? []),
   ];
 }
 

@@ -21,6 +21,7 @@ import { nameCas, type Rotation, readRotations, type Step, saveRotation } from '
 import {
   assertReplaceable,
   cannotRotate,
+  casOf,
   createRotation,
   currentCa,
   missingWrites,
@@ -31,7 +32,8 @@ import { reissueSiteCredentials } from '../../site/certs/renew.js';
 import { type CaKind, caKinds } from '../../site/file-table.js';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
 import type { Terminal } from '../../terminal.js';
-import { approveCas, fetchCas } from './loaded.js';
+import { checkServices, type ServiceCheck } from './check-services.js';
+import { approveCas, fetchCas, fetchServices } from './loaded.js';
 import { type LaggingNode, nextStep, type SiteState, serviceProblems, stepAfter } from './next-step.js';
 import {
   approvalsToCopy,
@@ -44,6 +46,7 @@ import {
 
 interface Options extends ConnectionOptions, SiteChoice {
   readonly skip?: string[];
+  readonly skipUnreachable?: true;
   readonly yes?: true;
   readonly again?: true;
 }
@@ -63,6 +66,8 @@ const steps: Readonly<Record<Step, { readonly plan: string; readonly done: strin
   finish: { plan: 'finish the rotation of the', done: 'Finished the rotation of the' },
 };
 
+const runAgain = 'Run "slipway ca rotate" again to continue.';
+
 /** Services check their files every second. */
 const reload = { attempts: 4, intervalMs: 1_100 };
 
@@ -77,6 +82,7 @@ export function defineRotate(ca: Command, terminal: Terminal): void {
       'do not wait for these absent or failing nodes: names or globs, separated by commas (repeatable)',
       (text, earlier: string[] = []) => [...earlier, ...text.toLowerCase().split(/[\s,]+/)],
     )
+    .option('--skip-unreachable', 'do not wait for discovery instances that cannot be reached')
     .option('-y, --yes', 'confirm that outside clients, images and operators are ready')
     .option('--again', 'start a rotation of a CA that has been rotated before');
   addConnectionOptions(command, 'provisioner').action(async (named: CaKind[], options: Options) => {
@@ -127,6 +133,7 @@ async function advance(call: Call, last: Rotation | undefined, open: Rotation | 
       return print(call, [
         ...decision.problems.map((problem) => `Waiting: ${problem}.`),
         ...filesToCopy(site, cas),
+        runAgain,
       ]);
     case 'AWAIT_NODES':
       printNodes(call, 'Waiting for', decision.nodes);
@@ -136,12 +143,14 @@ async function advance(call: Call, last: Rotation | undefined, open: Rotation | 
           : 'Nodes follow when they check in. To continue without some, pass --skip with their names.',
       ]);
     case 'STEP':
+      for (const line of state.services?.unchecked ?? [])
+        terminal.err(`warning: ${printable(line)}. Make sure that it has this directory's current files.\n`);
       if (decision.skipped.length > 0) printNodes(call, 'Skipping', decision.skipped);
       return takeStep(call, open ?? (await createRotation(site, cas, last, terminal.now())), decision.step);
   }
 }
 
-/** Reads the files and the provisioner's CAs. If they agree during a rotation, lets the provisioner renew the nodes. */
+/** Reads the files and the services' CAs. Once the members have the files of a rotation, lets them renew the nodes. */
 async function synchronize(call: Call, open: Rotation | undefined): Promise<SiteState> {
   const { site, cas, options, terminal } = call;
   const loaded = await fetchCas(options, terminal, { omitNode: !cas.includes('node'), compareMembers: true });
@@ -160,7 +169,23 @@ async function synchronize(call: Call, open: Rotation | undefined): Promise<Site
   if (files.get('node')?.own.every(({ validTo }) => new Date(validTo) <= terminal.now()))
     throw new CommandError('cannot rotate the node CA: it has expired. Run "slipway certs renew" first');
   if (serviceProblems(state).length === 0) await approve(call, open, state);
-  return state;
+  if (!open?.cas.includes('site')) return state;
+  return { ...state, services: await checkRunningServices(call, open, state) };
+}
+
+async function checkRunningServices(
+  { options, terminal }: Call,
+  open: Rotation,
+  { statements }: SiteState,
+): Promise<ServiceCheck> {
+  const [old, next] = casOf(open, 'site');
+  return checkServices(await fetchServices(options, terminal), {
+    step: open.step,
+    oldCa: old.signer,
+    newCa: next.signer,
+    caStatement: statements.at(-1)?.number ?? 0,
+    skipUnreachable: options.skipUnreachable ?? false,
+  });
 }
 
 /** Stores the approval in the provisioner, and then its copy in the site. */
@@ -225,10 +250,7 @@ async function awaitReload(call: Call, rotation: Rotation): Promise<void> {
     ]);
     if (problems.length === 0) break;
   }
-  print(call, [
-    ...problems.map((problem) => `Waiting: ${problem}.`),
-    'Run "slipway ca rotate" again to continue.',
-  ]);
+  print(call, [...problems.map((problem) => `Waiting: ${problem}.`), runAgain]);
 }
 
 function printNodes({ cas, terminal }: Call, verb: string, nodes: readonly LaggingNode[]): void {

@@ -20,7 +20,7 @@ import type { LaggingNode } from './next-step.js';
 const conditions: Partial<Record<Step, Record<CaKind, string[]>>> = {
   switch: {
     site: [
-      "Every discovery service, operator and API client has the site's ca.pem with both CAs.",
+      "Every stopped service, dashboard, operator and API client has the site's ca.pem with both CAs.",
       'You are ready to replace the tokens in images and user data, which pin the old CA.',
     ],
     node: ['TLS clients outside the fleet trust both roots from "slipway ca show".'],
@@ -28,7 +28,7 @@ const conditions: Partial<Record<Step, Record<CaKind, string[]>>> = {
   },
   drop: {
     site: [
-      'Every discovery service, operator and API client has a certificate from the new CA.',
+      'Every stopped service, dashboard, operator and API client has a certificate from the new CA.',
       'Images and user data have a new token, from provisioning.jwt or "slipway user-data".',
     ],
     node: ['No client or server outside the fleet still has a certificate from the old node CA.'],

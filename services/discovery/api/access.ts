@@ -15,6 +15,7 @@ export const bindingAccess: AccessTable = {
   SetBindings: ['provisioner'],
   AddRevokedKeys: ['provisioner'],
   AddRevokedTokens: ['provisioner'],
+  GetSiteCas: ['provisioner'],
 };
 
 /** NodeRegistryService is open: nodes have no site certificate, so each report is authenticated on its own. */

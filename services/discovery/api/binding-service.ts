@@ -13,8 +13,10 @@ import { unary } from '../../../shared/grpc/server/handler.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import { summariseSiteCas } from '../../../shared/tls/site-cas.js';
 import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
 import { revocationsCapacity, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
+import type { Files } from '../files.js';
 import type { NameBinding } from '../registry/bindings.js';
 
 const maxBindings = 200;
@@ -31,9 +33,11 @@ export interface RevokedHashes {
 export function bindingService(
   bind: (binding: NameBinding) => void,
   revoked: RevokedHashes,
+  { tls, caStatements }: Pick<Files, 'tls' | 'caStatements'>,
   log: Logger,
 ): BindingServiceServer {
   return {
+    getSiteCas: unary(log, async () => summariseSiteCas(tls?.files.current, caStatements?.current)),
     setBindings: unary(log, ({ bindings }: SetBindingsRequest) => {
       if (bindings.length > maxBindings)
         throw invalidField('bindings', `expected at most ${maxBindings} entries`);

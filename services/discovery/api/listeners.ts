@@ -151,7 +151,7 @@ export class Listeners {
         },
         {
           definition: BindingServiceService,
-          implementation: bindingService((binding) => discovery.bind(binding), revoked, log),
+          implementation: bindingService((binding) => discovery.bind(binding), revoked, files, log),
           access: bindingAccess,
           limits: {
             SetBindings: { maxRequestBytes: 128 << 10 },

@@ -8,12 +8,16 @@ import {
   type AuthorityServiceServer,
   AuthorityServiceService,
   type GetAuthoritiesRequest,
+  ServiceAuthorities,
+  ServiceReportState,
 } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import { summariseSiteCas } from '../../../shared/tls/site-cas.js';
 import type { PeerSettings } from '../cluster/peer-settings.js';
+import type { DiscoveryCas } from '../transport/sightings/discovery-cas.js';
 import type { CaApproval } from '../updates/ca-approval.js';
 import { type CaSources, caSettings, nodeCaOf, siteCaOf, sshCaOf } from '../updates/loaded-cas.js';
 import { parseRequest } from './arguments.js';
@@ -28,13 +32,19 @@ const approvalSchema = z.object({
     .max(2),
 });
 
+export interface AuthorityServiceOptions {
+  readonly sources: CaSources;
+  readonly approval: Pick<CaApproval, 'approve' | 'sshTrusted'>;
+  readonly peers: Pick<PeerSettings, 'describeDifferences'>;
+  readonly discovery: Pick<DiscoveryCas, 'list'>;
+  /** This member's name. Undefined without a cluster. */
+  readonly member: string | undefined;
+  readonly log: Logger;
+}
+
 /** Creates the authority service. */
-export function authorityService(
-  sources: CaSources,
-  approval: Pick<CaApproval, 'approve' | 'sshTrusted'>,
-  peers: Pick<PeerSettings, 'describeDifferences'>,
-  log: Logger,
-): ServedService {
+export function authorityService(options: AuthorityServiceOptions): ServedService {
+  const { sources, approval, peers, log } = options;
   const compare = async () => peers.describeDifferences(Object.keys(await caSettings(sources)));
   const loadedDigests = () => sources.enrolment.issuer?.authorities(Number.POSITIVE_INFINITY);
   const storeFailed = unavailable('STORE_UNAVAILABLE', 'cannot access the approval of the CAs');
@@ -58,6 +68,7 @@ export function authorityService(
         memberDifferences: compareMembers ? await compare() : [],
       };
     }),
+    listServiceAuthorities: unary(log, async () => ({ services: await listServices(options) })),
     approveAuthorities: unary(log, async (request: ApproveAuthoritiesRequest, context) => {
       const { nodeDigest: node, sshDigest: ssh, sshTrusted } = parseRequest(approvalSchema, request);
       const [loaded, differences] = [await loadedDigests(), await compare()];
@@ -77,6 +88,29 @@ export function authorityService(
     }),
   };
   return served(AuthorityServiceService, implementation);
+}
+
+/** Lists this process and the discovery instances that it watches. */
+async function listServices({
+  sources,
+  discovery,
+  member,
+}: AuthorityServiceOptions): Promise<ServiceAuthorities[]> {
+  const own = ServiceAuthorities.create({
+    ...summariseSiteCas(sources.tls?.files.current, sources.caStatements?.current),
+    name: member === undefined ? 'provisioner' : `member ${member}`,
+    state: ServiceReportState.REPORTED,
+  });
+  const seenBy = member === undefined ? [] : [member];
+  const instances = (await discovery.list()).map(({ address, state, ...cas }) =>
+    ServiceAuthorities.create({
+      ...cas,
+      name: `discovery ${address}`,
+      state: ServiceReportState[state],
+      seenBy,
+    }),
+  );
+  return [own, ...instances];
 }
 
 function unavailable(reason: string, failure: string): (cause: unknown) => never {

@@ -28,7 +28,15 @@ export type Route<Request, Response = unknown> =
   /** Every member takes part, and `merge` names the function that coordinates them. */
   | {
       readonly to: 'ALL';
-      readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' | 'WEBHOOKS' | 'PENDING' | 'PROBLEMS' | 'REVOKE';
+      readonly merge:
+        | 'STATUS'
+        | 'HOSTS'
+        | 'PAUSE'
+        | 'WEBHOOKS'
+        | 'PENDING'
+        | 'PROBLEMS'
+        | 'REVOKE'
+        | 'AUTHORITIES';
     }
   /**
    * The host's owner executes the call. A call that `changes` something needs the owner's lease, and is not repeated
@@ -133,6 +141,11 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
   }),
   ...declare(AuthorityServiceService, {
     getAuthorities: { access: readers, limits: paged, route: any },
+    listServiceAuthorities: {
+      access: operators,
+      limits: { maxCalls: 16 },
+      route: { to: 'ALL', merge: 'AUTHORITIES' },
+    },
     approveAuthorities: { access: operators, limits: dialling, route: any },
   }),
   ...declare(RolloutServiceService, {

@@ -6,6 +6,7 @@ import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { OperatorPause } from '../../fleet/pause.js';
 import { type Route, rpcs } from '../rpcs.js';
+import { listClusterAuthorities } from './cluster-authorities.js';
 import { listClusterHosts } from './cluster-hosts.js';
 import { listClusterPending, listClusterProblems } from './cluster-lists.js';
 import { changeClusterPause, pauseFollower } from './cluster-pause.js';
@@ -25,6 +26,7 @@ const mergers = {
   WEBHOOKS: listClusterWebhooks,
   PENDING: listClusterPending,
   PROBLEMS: listClusterProblems,
+  AUTHORITIES: listClusterAuthorities,
 } as const;
 
 /** The components that other members call directly. */

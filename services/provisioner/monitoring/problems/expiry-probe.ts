@@ -1,15 +1,12 @@
 // Reads the validity of the certificates and tokens in files, and of discovery's certificate.
 
-import { once } from 'node:events';
-import { isIP } from 'node:net';
-import { connect } from 'node:tls';
 import { errorCode, ignoreErrors, messageOf } from '../../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.js';
-import { parseHostPort } from '../../../../shared/net/addresses.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { certificateValidities, type Validity } from '../../../../shared/tls/expiry.js';
 import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
 import { decodeToken } from '../../../../shared/trust/compact-token.js';
+import { presentedCertificates } from '../../transport/sightings/presented-certificates.js';
 import type { WatchStatus } from '../../transport/sightings/watch.js';
 import type { StaleFile } from '../status/credentials.js';
 
@@ -69,29 +66,9 @@ function parseValidities(subject: string, text: string): Validity[] {
   return expiresAt === undefined ? [] : [{ subject, validFrom, expiresAt }];
 }
 
-/** Does not verify the peer, so that it can read an expired certificate. It sends no data, and uses only the dates. */
-async function presentedBy({ discovery, address }: WatchStatus, own: TlsMaterial): Promise<Validity> {
-  const { host } = parseHostPort(discovery);
-  const socket = connect({
-    ...parseHostPort(address ?? discovery),
-    ...(isIP(host) === 0 && { servername: host }),
-    cert: own.certificatePem,
-    key: own.keyPem,
-    ALPNProtocols: ['h2'],
-    rejectUnauthorized: false,
-  });
-  socket.unref().on('error', () => {});
-  try {
-    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(handshakeTimeoutMs) });
-    const { valid_from: from, valid_to: to } = socket.getPeerCertificate();
-    return {
-      subject: `tls.cert of discovery ${discovery}`,
-      validFrom: Date.parse(from),
-      expiresAt: Date.parse(to),
-    };
-  } finally {
-    // Discovery first has to finish its side of the handshake.
-    socket.resume().end();
-    setTimeout(() => socket.destroy(), handshakeTimeoutMs).unref();
-  }
+async function presentedBy(watch: WatchStatus, own: TlsMaterial): Promise<Validity[]> {
+  const [leaf] = await presentedCertificates(watch, own, AbortSignal.timeout(handshakeTimeoutMs));
+  if (leaf === undefined) return [];
+  const subject = `tls.cert of discovery ${watch.discovery}`;
+  return [{ subject, validFrom: Date.parse(leaf.validFrom), expiresAt: Date.parse(leaf.validTo) }];
 }

@@ -12,6 +12,7 @@ import { NodeKeys } from '../../identity/bindings/node-keys.js';
 import type { Dial, FirstContact } from '../../model/node-agent.js';
 import type { NodeEvent } from '../../model/node-event.js';
 import { createDialer, createFirstContact, type DialerOptions } from '../../transport/node-client/dialer.js';
+import { DiscoveryCas } from '../../transport/sightings/discovery-cas.js';
 import { DiscoveryClient } from '../../transport/sightings/discovery-client.js';
 import { Sightings } from '../../transport/sightings/sightings.js';
 import { SiteRefusals } from '../../transport/sightings/site-refusals.js';
@@ -22,6 +23,7 @@ import type { Base, Later } from './base.js';
 export interface Network {
   readonly sightings: Sightings;
   readonly refusals: SiteRefusals;
+  readonly discoveryCas: DiscoveryCas;
   readonly nodeKeys: NodeKeys;
   readonly tunnels: Tunnels;
   readonly idleStreams: IdleStreams;
@@ -111,7 +113,19 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
     return { agent: guarded(agent, guard), certificateSha256 };
   };
   const timeouts = { identifyTimeoutMs: config.identify_timeout, rpcTimeoutMs: config.rpc_timeout };
-  return { sightings, refusals, nodeKeys, tunnels, idleStreams, networks, dial, firstContact, timeouts };
+  const discoveryCas = new DiscoveryCas({ watches, credentials, files: trust.tls?.files });
+  return {
+    sightings,
+    refusals,
+    discoveryCas,
+    nodeKeys,
+    tunnels,
+    idleStreams,
+    networks,
+    dial,
+    firstContact,
+    timeouts,
+  };
 }
 
 function discoveryCredentials({ tls }: Trust, clock: Clock) {

@@ -20,6 +20,7 @@ import { callUnary } from '../../../../shared/grpc/client/call.js';
 import { fromServiceError, type RpcError } from '../../../../shared/grpc/errors.js';
 import { toDuration } from '../../../../shared/grpc/time.js';
 import type { AcknowledgedCheckIn } from '../../../../shared/model/check-in.js';
+import type { SiteCas } from '../../../../shared/tls/site-cas.js';
 import type { RevocationKind } from '../../model/revocation.js';
 import { instanceChannelOptions } from './instance-channel.js';
 
@@ -110,6 +111,11 @@ export class DiscoveryClient {
     if (kind === 'operators')
       await callUnary(client.addRevokedKeys.bind(client), { keyHashes: hashes }, { timeoutMs });
     else await callUnary(client.addRevokedTokens.bind(client), { fingerprints: hashes }, { timeoutMs });
+  }
+
+  /** @throws RpcError */
+  siteCas(timeoutMs: number): Promise<SiteCas> {
+    return callUnary(this.#bindings.getSiteCas.bind(this.#bindings), {}, { timeoutMs });
   }
 
   close(): void {

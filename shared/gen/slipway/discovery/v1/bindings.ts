@@ -21,7 +21,7 @@ export const protobufPackage = "slipway.discovery.v1";
 
 export const protobufFileName = "slipway/discovery/v1/bindings.proto";
 
-/** The API through which the provisioner tells discovery which machine may use each name. */
+/** The API through which the provisioner sends bindings and revocations to discovery, and reads its CAs. */
 
 /** The request for SetBindings. */
 export interface SetBindingsRequest {
@@ -69,6 +69,20 @@ export interface AddRevokedTokensRequest {
 
 /** Acknowledges that the tokens are refused. */
 export interface AddRevokedTokensResponse {
+}
+
+/** The request for GetSiteCas. */
+export interface GetSiteCasRequest {
+}
+
+/** Each CA is the hex SHA-256 of its SPKI. The lists are empty without TLS. */
+export interface GetSiteCasResponse {
+  /** The CAs in the chain of tls.cert, which both listeners and the probes present. */
+  issuers: string[];
+  /** The CAs in tls.ca. */
+  trusted: string[];
+  /** The number of the last CA statement, or 0. Not set without the setting ca_statements. */
+  caStatement?: number | undefined;
 }
 
 function createBaseSetBindingsRequest(): SetBindingsRequest {
@@ -484,6 +498,128 @@ export const AddRevokedTokensResponse: MessageFns<AddRevokedTokensResponse> = {
   },
 };
 
+function createBaseGetSiteCasRequest(): GetSiteCasRequest {
+  return {};
+}
+
+export const GetSiteCasRequest: MessageFns<GetSiteCasRequest> = {
+  encode(_: GetSiteCasRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetSiteCasRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetSiteCasRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetSiteCasRequest>): GetSiteCasRequest {
+    return GetSiteCasRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<GetSiteCasRequest>): GetSiteCasRequest {
+    const message = createBaseGetSiteCasRequest();
+    return message;
+  },
+};
+
+function createBaseGetSiteCasResponse(): GetSiteCasResponse {
+  return { issuers: [], trusted: [], caStatement: undefined };
+}
+
+export const GetSiteCasResponse: MessageFns<GetSiteCasResponse> = {
+  encode(message: GetSiteCasResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.issuers ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.trusted ?? []) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.caStatement !== undefined) {
+      writer.uint32(24).uint32(message.caStatement);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetSiteCasResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetSiteCasResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.issuers.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.trusted.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.caStatement = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetSiteCasResponse>): GetSiteCasResponse {
+    return GetSiteCasResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetSiteCasResponse>): GetSiteCasResponse {
+    const message = createBaseGetSiteCasResponse();
+    message.issuers = object.issuers?.map((e) => e) || [];
+    message.trusted = object.trusted?.map((e) => e) || [];
+    message.caStatement = object.caStatement ?? undefined;
+    return message;
+  },
+};
+
 /** Served by discovery on its API port. */
 export type BindingServiceService = typeof BindingServiceService;
 export const BindingServiceService = {
@@ -530,6 +666,16 @@ export const BindingServiceService = {
       Buffer.from(AddRevokedTokensResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): AddRevokedTokensResponse => AddRevokedTokensResponse.decode(value),
   },
+  /** Returns the site CAs that this instance has loaded. Requires the provisioner role. */
+  getSiteCas: {
+    path: "/slipway.discovery.v1.BindingService/GetSiteCas" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetSiteCasRequest): Buffer => Buffer.from(GetSiteCasRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetSiteCasRequest => GetSiteCasRequest.decode(value),
+    responseSerialize: (value: GetSiteCasResponse): Buffer => Buffer.from(GetSiteCasResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetSiteCasResponse => GetSiteCasResponse.decode(value),
+  },
 } as const;
 
 export interface BindingServiceServer extends UntypedServiceImplementation {
@@ -548,6 +694,8 @@ export interface BindingServiceServer extends UntypedServiceImplementation {
    * Fails with FAILED_PRECONDITION and the reason TOKENS_OFF if discovery verifies no tokens.
    */
   addRevokedTokens: handleUnaryCall<AddRevokedTokensRequest, AddRevokedTokensResponse>;
+  /** Returns the site CAs that this instance has loaded. Requires the provisioner role. */
+  getSiteCas: handleUnaryCall<GetSiteCasRequest, GetSiteCasResponse>;
 }
 
 export interface BindingServiceClient extends Client {
@@ -607,6 +755,22 @@ export interface BindingServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AddRevokedTokensResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the site CAs that this instance has loaded. Requires the provisioner role. */
+  getSiteCas(
+    request: GetSiteCasRequest,
+    callback: (error: ServiceError | null, response: GetSiteCasResponse) => void,
+  ): ClientUnaryCall;
+  getSiteCas(
+    request: GetSiteCasRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetSiteCasResponse) => void,
+  ): ClientUnaryCall;
+  getSiteCas(
+    request: GetSiteCasRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetSiteCasResponse) => void,
   ): ClientUnaryCall;
 }
 

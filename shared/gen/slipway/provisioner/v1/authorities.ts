@@ -22,6 +22,32 @@ export const protobufFileName = "slipway/provisioner/v1/authorities.proto";
 
 /** The API for the CAs that a provisioner has loaded, and for their rotation. */
 
+/** The result of asking a process for its site CAs. */
+export const ServiceReportState = {
+  /** UNSPECIFIED - Never sent by the provisioner. */
+  UNSPECIFIED: 0,
+  /** REPORTED - The process has reported them. */
+  REPORTED: 1,
+  /** OLDER_RELEASE - The process answered, but its release cannot report them. */
+  OLDER_RELEASE: 2,
+  /** UNREACHABLE - The call failed. */
+  UNREACHABLE: 3,
+  /** DOWN - The call failed, and the process is a member whose lease has expired. */
+  DOWN: 4,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type ServiceReportState = typeof ServiceReportState[keyof typeof ServiceReportState];
+
+export namespace ServiceReportState {
+  export type UNSPECIFIED = typeof ServiceReportState.UNSPECIFIED;
+  export type REPORTED = typeof ServiceReportState.REPORTED;
+  export type OLDER_RELEASE = typeof ServiceReportState.OLDER_RELEASE;
+  export type UNREACHABLE = typeof ServiceReportState.UNREACHABLE;
+  export type DOWN = typeof ServiceReportState.DOWN;
+  export type UNRECOGNIZED = typeof ServiceReportState.UNRECOGNIZED;
+}
+
 /** The request for GetAuthorities. */
 export interface GetAuthoritiesRequest {
   /** Leaves out the node CA, so that the call does not depend on Vault. */
@@ -74,6 +100,39 @@ export interface ApproveAuthoritiesRequest {
 
 /** Acknowledges that the approval is stored. */
 export interface ApproveAuthoritiesResponse {
+}
+
+/** The request for ListServiceAuthorities. */
+export interface ListServiceAuthoritiesRequest {
+}
+
+/** The site CAs of the site's services. */
+export interface ListServiceAuthoritiesResponse {
+  /** A discovery address appears more than once if members get different results from it. */
+  services: ServiceAuthorities[];
+}
+
+/** The site CAs that one process has loaded. Each CA is the hex SHA-256 of its SPKI. */
+export interface ServiceAuthorities {
+  /** "provisioner", "member NAME" or "discovery ADDRESS". */
+  name: string;
+  /** Whether the process has reported its CAs. */
+  state: ServiceReportState;
+  /**
+   * The CAs in the chain of the certificate that it presents as a server and as a client. For a discovery instance
+   * without a report, they come from an unverified handshake. Empty if they are unknown.
+   */
+  issuers: string[];
+  /** For REPORTED: the CAs in its tls.ca. */
+  trusted: string[];
+  /** For REPORTED: the number of its last CA statement, or 0. Not set without the setting ca_statements. */
+  caStatement?:
+    | number
+    | undefined;
+  /** For UNREACHABLE: the human-readable cause. */
+  error: string;
+  /** For a discovery instance of a cluster: the members that got this result. */
+  seenBy: string[];
 }
 
 function createBaseGetAuthoritiesRequest(): GetAuthoritiesRequest {
@@ -447,6 +506,231 @@ export const ApproveAuthoritiesResponse: MessageFns<ApproveAuthoritiesResponse> 
   },
 };
 
+function createBaseListServiceAuthoritiesRequest(): ListServiceAuthoritiesRequest {
+  return {};
+}
+
+export const ListServiceAuthoritiesRequest: MessageFns<ListServiceAuthoritiesRequest> = {
+  encode(_: ListServiceAuthoritiesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListServiceAuthoritiesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListServiceAuthoritiesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListServiceAuthoritiesRequest>): ListServiceAuthoritiesRequest {
+    return ListServiceAuthoritiesRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<ListServiceAuthoritiesRequest>): ListServiceAuthoritiesRequest {
+    const message = createBaseListServiceAuthoritiesRequest();
+    return message;
+  },
+};
+
+function createBaseListServiceAuthoritiesResponse(): ListServiceAuthoritiesResponse {
+  return { services: [] };
+}
+
+export const ListServiceAuthoritiesResponse: MessageFns<ListServiceAuthoritiesResponse> = {
+  encode(message: ListServiceAuthoritiesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.services ?? []) {
+      ServiceAuthorities.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListServiceAuthoritiesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListServiceAuthoritiesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.services.push(ServiceAuthorities.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListServiceAuthoritiesResponse>): ListServiceAuthoritiesResponse {
+    return ListServiceAuthoritiesResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListServiceAuthoritiesResponse>): ListServiceAuthoritiesResponse {
+    const message = createBaseListServiceAuthoritiesResponse();
+    message.services = object.services?.map((e) => ServiceAuthorities.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseServiceAuthorities(): ServiceAuthorities {
+  return { name: "", state: 0, issuers: [], trusted: [], caStatement: undefined, error: "", seenBy: [] };
+}
+
+export const ServiceAuthorities: MessageFns<ServiceAuthorities> = {
+  encode(message: ServiceAuthorities, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== undefined && message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.state !== undefined && message.state !== 0) {
+      writer.uint32(16).int32(message.state);
+    }
+    for (const v of message.issuers ?? []) {
+      writer.uint32(26).string(v!);
+    }
+    for (const v of message.trusted ?? []) {
+      writer.uint32(34).string(v!);
+    }
+    if (message.caStatement !== undefined) {
+      writer.uint32(40).uint32(message.caStatement);
+    }
+    if (message.error !== undefined && message.error !== "") {
+      writer.uint32(50).string(message.error);
+    }
+    for (const v of message.seenBy ?? []) {
+      writer.uint32(58).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ServiceAuthorities {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseServiceAuthorities();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.state = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.issuers.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.trusted.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.caStatement = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.seenBy.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ServiceAuthorities>): ServiceAuthorities {
+    return ServiceAuthorities.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ServiceAuthorities>): ServiceAuthorities {
+    const message = createBaseServiceAuthorities();
+    message.name = object.name ?? "";
+    message.state = object.state ?? 0;
+    message.issuers = object.issuers?.map((e) => e) || [];
+    message.trusted = object.trusted?.map((e) => e) || [];
+    message.caStatement = object.caStatement ?? undefined;
+    message.error = object.error ?? "";
+    message.seenBy = object.seenBy?.map((e) => e) || [];
+    return message;
+  },
+};
+
 /** Serves `slipway ca show` and `slipway ca rotate`. */
 export type AuthorityServiceService = typeof AuthorityServiceService;
 export const AuthorityServiceService = {
@@ -484,6 +768,19 @@ export const AuthorityServiceService = {
       Buffer.from(ApproveAuthoritiesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ApproveAuthoritiesResponse => ApproveAuthoritiesResponse.decode(value),
   },
+  /** Asks every member, and every discovery instance that a member watches, for its site CAs. Requires the operator role. */
+  listServiceAuthorities: {
+    path: "/slipway.provisioner.v1.AuthorityService/ListServiceAuthorities" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListServiceAuthoritiesRequest): Buffer =>
+      Buffer.from(ListServiceAuthoritiesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListServiceAuthoritiesRequest => ListServiceAuthoritiesRequest.decode(value),
+    responseSerialize: (value: ListServiceAuthoritiesResponse): Buffer =>
+      Buffer.from(ListServiceAuthoritiesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListServiceAuthoritiesResponse =>
+      ListServiceAuthoritiesResponse.decode(value),
+  },
 } as const;
 
 export interface AuthorityServiceServer extends UntypedServiceImplementation {
@@ -501,6 +798,8 @@ export interface AuthorityServiceServer extends UntypedServiceImplementation {
    * with UNAVAILABLE and STORE_UNAVAILABLE.
    */
   approveAuthorities: handleUnaryCall<ApproveAuthoritiesRequest, ApproveAuthoritiesResponse>;
+  /** Asks every member, and every discovery instance that a member watches, for its site CAs. Requires the operator role. */
+  listServiceAuthorities: handleUnaryCall<ListServiceAuthoritiesRequest, ListServiceAuthoritiesResponse>;
 }
 
 export interface AuthorityServiceClient extends Client {
@@ -545,6 +844,22 @@ export interface AuthorityServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ApproveAuthoritiesResponse) => void,
+  ): ClientUnaryCall;
+  /** Asks every member, and every discovery instance that a member watches, for its site CAs. Requires the operator role. */
+  listServiceAuthorities(
+    request: ListServiceAuthoritiesRequest,
+    callback: (error: ServiceError | null, response: ListServiceAuthoritiesResponse) => void,
+  ): ClientUnaryCall;
+  listServiceAuthorities(
+    request: ListServiceAuthoritiesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListServiceAuthoritiesResponse) => void,
+  ): ClientUnaryCall;
+  listServiceAuthorities(
+    request: ListServiceAuthoritiesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListServiceAuthoritiesResponse) => void,
   ): ClientUnaryCall;
 }
 

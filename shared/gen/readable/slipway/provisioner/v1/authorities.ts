@@ -5,6 +5,32 @@
 
 /** The API for the CAs that a provisioner has loaded, and for their rotation. */
 
+/** The result of asking a process for its site CAs. */
+export const ServiceReportState = {
+  /** UNSPECIFIED - Never sent by the provisioner. */
+  UNSPECIFIED: "UNSPECIFIED",
+  /** REPORTED - The process has reported them. */
+  REPORTED: "REPORTED",
+  /** OLDER_RELEASE - The process answered, but its release cannot report them. */
+  OLDER_RELEASE: "OLDER_RELEASE",
+  /** UNREACHABLE - The call failed. */
+  UNREACHABLE: "UNREACHABLE",
+  /** DOWN - The call failed, and the process is a member whose lease has expired. */
+  DOWN: "DOWN",
+  UNRECOGNIZED: "UNRECOGNIZED",
+} as const;
+
+export type ServiceReportState = typeof ServiceReportState[keyof typeof ServiceReportState];
+
+export namespace ServiceReportState {
+  export type UNSPECIFIED = typeof ServiceReportState.UNSPECIFIED;
+  export type REPORTED = typeof ServiceReportState.REPORTED;
+  export type OLDER_RELEASE = typeof ServiceReportState.OLDER_RELEASE;
+  export type UNREACHABLE = typeof ServiceReportState.UNREACHABLE;
+  export type DOWN = typeof ServiceReportState.DOWN;
+  export type UNRECOGNIZED = typeof ServiceReportState.UNRECOGNIZED;
+}
+
 /** The request for GetAuthorities. */
 export interface GetAuthoritiesRequest {
   /** Leaves out the node CA, so that the call does not depend on Vault. */
@@ -57,4 +83,37 @@ export interface ApproveAuthoritiesRequest {
 
 /** Acknowledges that the approval is stored. */
 export interface ApproveAuthoritiesResponse {
+}
+
+/** The request for ListServiceAuthorities. */
+export interface ListServiceAuthoritiesRequest {
+}
+
+/** The site CAs of the site's services. */
+export interface ListServiceAuthoritiesResponse {
+  /** A discovery address appears more than once if members get different results from it. */
+  services: ServiceAuthorities[];
+}
+
+/** The site CAs that one process has loaded. Each CA is the hex SHA-256 of its SPKI. */
+export interface ServiceAuthorities {
+  /** "provisioner", "member NAME" or "discovery ADDRESS". */
+  name: string;
+  /** Whether the process has reported its CAs. */
+  state: ServiceReportState;
+  /**
+   * The CAs in the chain of the certificate that it presents as a server and as a client. For a discovery instance
+   * without a report, they come from an unverified handshake. Empty if they are unknown.
+   */
+  issuers: string[];
+  /** For REPORTED: the CAs in its tls.ca. */
+  trusted: string[];
+  /** For REPORTED: the number of its last CA statement, or 0. Not set without the setting ca_statements. */
+  caStatement?:
+    | number
+    | undefined;
+  /** For UNREACHABLE: the human-readable cause. */
+  error: string;
+  /** For a discovery instance of a cluster: the members that got this result. */
+  seenBy: string[];
 }

@@ -1,0 +1,81 @@
+// Decides whether the running services are ready for the next step in a rotation of the site CA. It does no I/O.
+
+import {
+  type ServiceAuthorities,
+  ServiceReportState,
+} from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
+import type { Step } from '../../site/ca/rotation.js';
+
+export interface Expectation {
+  /** The last step that was written to the site's directory. */
+  readonly step: Step;
+  /** The key hashes of the two CAs. */
+  readonly oldCa: string;
+  readonly newCa: string;
+  /** The number of the site's last CA statement. */
+  readonly caStatement: number;
+  readonly skipUnreachable: boolean;
+}
+
+export interface ServiceCheck {
+  /** The reasons to wait. */
+  readonly problems: string[];
+  /** The services that could not be checked completely, and do not delay the step. */
+  readonly unchecked: string[];
+}
+
+/** @param services undefined if the provisioner's release cannot list them */
+export function checkServices(
+  services: readonly ServiceAuthorities[] | undefined,
+  expected: Expectation,
+): ServiceCheck {
+  if (services === undefined)
+    return {
+      problems: [],
+      unchecked: ['the provisioner runs an older release, which cannot check discovery'],
+    };
+  const check: ServiceCheck = { problems: [], unchecked: [] };
+  for (const service of services) {
+    const name = nameOf(service);
+    const lag = lagOf(service, expected);
+    const gap = gapOf(service);
+    if (lag !== undefined) check.problems.push(`${name} ${lag}`);
+    else if (service.state === ServiceReportState.UNREACHABLE && !expected.skipUnreachable)
+      check.problems.push(`${name} ${gap}. Start it with the current files, or pass --skip-unreachable`);
+    else if (gap !== undefined) check.unchecked.push(`${name} ${gap}`);
+  }
+  return check;
+}
+
+/** Describes how a service is known to be behind the site's files. Unrelated CAs do not matter. */
+function lagOf(
+  { state, issuers, trusted, caStatement }: ServiceAuthorities,
+  expected: Expectation,
+): string | undefined {
+  const { step, oldCa, newCa } = expected;
+  if (step !== 'add' && issuers.includes(oldCa)) return 'still presents a certificate from the old site CA';
+  if (state !== ServiceReportState.REPORTED) return undefined;
+  if (!trusted.includes(newCa)) return 'does not trust the new site CA yet';
+  if (step === 'drop' && trusted.includes(oldCa)) return 'still trusts the old site CA';
+  if (caStatement !== undefined && caStatement < expected.caStatement)
+    return `has not loaded CA statement ${expected.caStatement}`;
+  return undefined;
+}
+
+/** Describes why a service's report is incomplete. */
+function gapOf({ state, error }: ServiceAuthorities): string | undefined {
+  switch (state) {
+    case ServiceReportState.REPORTED:
+      return undefined;
+    case ServiceReportState.OLDER_RELEASE:
+      return 'runs an older release, which allows only a partial check';
+    case ServiceReportState.DOWN:
+      return 'is down';
+    default:
+      return `cannot be reached: ${error}`;
+  }
+}
+
+function nameOf({ name, seenBy }: ServiceAuthorities): string {
+  return seenBy.length === 0 ? name : `${name} (seen by ${seenBy.join(', ')})`;
+}

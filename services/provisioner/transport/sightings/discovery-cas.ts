@@ -1,0 +1,69 @@
+// Fetches the site CAs that each discovery instance has loaded.
+
+import { type ChannelCredentials, status } from '@grpc/grpc-js';
+import { messageOf } from '../../../../shared/errors.js';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
+import { RpcError } from '../../../../shared/grpc/errors.js';
+import type { SiteCas } from '../../../../shared/tls/site-cas.js';
+import type { TlsFiles } from '../../../../shared/tls/tls-files.js';
+import { keysOf } from '../../../../shared/trust/ca-statement.js';
+import { DiscoveryClient } from './discovery-client.js';
+import { presentedCertificates } from './presented-certificates.js';
+import type { WatchStatus } from './watch.js';
+
+type Instance = Pick<WatchStatus, 'discovery' | 'address'>;
+
+export interface DiscoveryCasOptions {
+  readonly watches: () => readonly Instance[];
+  readonly credentials: ChannelCredentials;
+  /** Undefined if tls.mode is insecure. */
+  readonly files: Pick<TlsFiles, 'current'> | undefined;
+}
+
+/** See ServiceAuthorities in authorities.proto. */
+export interface InstanceCas extends SiteCas {
+  readonly address: string;
+  readonly state: 'REPORTED' | 'OLDER_RELEASE' | 'UNREACHABLE';
+  readonly error?: string;
+}
+
+/** Shorter than the timeout of a call between members. */
+const timeoutMs = 2_000;
+
+export class DiscoveryCas {
+  readonly #options: DiscoveryCasOptions;
+
+  constructor(options: DiscoveryCasOptions) {
+    this.#options = options;
+  }
+
+  /** Includes the instances that are not connected. Never rejects. */
+  list(): Promise<InstanceCas[]> {
+    return Promise.all(this.#options.watches().map((instance) => this.#fetch(instance)));
+  }
+
+  /** Uses a new connection, which also shows that both sides accept each other's current certificate. */
+  async #fetch(instance: Instance): Promise<InstanceCas> {
+    const { discovery, address = discovery } = instance;
+    const deadline = AbortSignal.timeout(timeoutMs);
+    const client = new DiscoveryClient(address, this.#options.credentials, discovery);
+    try {
+      return { ...(await client.siteCas(timeoutMs)), address, state: 'REPORTED' };
+    } catch (error) {
+      const issuers = await this.#presentedIssuers(instance, deadline);
+      const known = { address, issuers, trusted: [] };
+      const isOlder = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
+      if (isOlder && issuers.length > 0) return { ...known, state: 'OLDER_RELEASE' };
+      return { ...known, state: 'UNREACHABLE', error: describeCallFailure(messageOf(error)) };
+    } finally {
+      client.close();
+    }
+  }
+
+  async #presentedIssuers(instance: Instance, deadline: AbortSignal): Promise<string[]> {
+    const own = this.#options.files?.current;
+    if (own === undefined) return [];
+    const chain = await presentedCertificates(instance, own, deadline).catch(() => []);
+    return keysOf(chain.slice(1));
+  }
+}
