@@ -139,6 +139,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./commands/restore/command.js')).defineRestore,
       ),
       entry(
+        'kubernetes',
+        "Bring a site's files and store to the Helm chart's pods",
+        async () => (await import('./commands/kubernetes/commands.js')).defineKubernetes,
+      ),
+      entry(
         'context',
         'Save and select connection settings',
         async () => (await import('./commands/context/commands.js')).defineContext,

@@ -27,6 +27,7 @@ const { runSlipway } = await import('./slipway.js');
 process.exitCode = await runSlipway(args, {
   ...output,
   readInput: (maxBytes, options) => readTextStream(process.stdin, maxBytes, options),
+  openInput: () => process.stdin,
   ask: isatty(0) ? async (question) => (await import('./ask.js')).ask(question, process) : undefined,
   now: () => new Date(),
   env: process.env,

@@ -14,6 +14,8 @@ export interface Terminal {
   err(text: string): void;
   /** Reads all of standard input. Throws a TextFileError if it has more than `maxBytes`. */
   readInput(maxBytes: number, options: TextOptions): Promise<string>;
+  /** Returns standard input as a stream, for input that need not fit in memory. */
+  openInput(): AsyncIterable<Buffer>;
   /** Asks a question on standard error and returns the answer. Undefined if standard input is not a terminal. */
   readonly ask?: ((question: string) => Promise<string>) | undefined;
   now(): Date;

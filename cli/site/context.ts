@@ -3,12 +3,13 @@
 import { basename } from 'node:path';
 import { type Context, Contexts, type Environment, isContextName } from '../../client/contexts.js';
 import { SettingsError } from '../../client/settings-error.js';
-import { formatHostPort } from '../../shared/net/addresses.js';
+import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
+import { tryNormaliseAddress } from '../../shared/net/typed-address.js';
 import { CommandError } from '../command-error.js';
 import { saveContext } from '../connection/context-store.js';
 import { readPublishedPorts } from './compose-file.js';
 import { sitePaths } from './file-table.js';
-import { layoutOf, siteFile } from './layout.js';
+import { isOnKubernetes, layoutOf, siteFile } from './layout.js';
 import { ports, type SiteNetwork, siteNetwork } from './network.js';
 import { readSettings } from './settings.js';
 
@@ -19,7 +20,10 @@ export type SavedContext =
   | { readonly kind: 'failed'; readonly why: string };
 
 /** @param directory the site's absolute path */
-export function operatorContext(directory: string, { localHost }: SiteNetwork): SiteContext {
+export function operatorContext(
+  directory: string,
+  { localHost }: Pick<SiteNetwork, 'localHost'>,
+): SiteContext {
   return {
     provisioner: formatHostPort(localHost, ports.provisioner),
     discovery: formatHostPort(localHost, ports.discovery),
@@ -74,8 +78,9 @@ function isSameIdentity(contexts: Contexts, name: string, { tls_cert }: SiteCont
   }
 }
 
-/** Returns the operator's context with the addresses at which the site listens on this host. */
+/** Returns the operator's context with the addresses at which the site listens on this host, or those of its Service. */
 export function contextOf(site: string): SiteContext {
+  if (isOnKubernetes(site)) return operatorContext(site, { localHost: publicHostOf(site) });
   const address = (service: 'discovery' | 'provisioner') => {
     const listen =
       layoutOf(site) === 'compose'
@@ -85,4 +90,14 @@ export function contextOf(site: string): SiteContext {
   };
   const files = operatorContext(site, siteNetwork({ kind: 'IP', name: '127.0.0.1' }));
   return { ...files, provisioner: address('provisioner'), discovery: address('discovery') };
+}
+
+/** Returns the host that nodes use. Without one, it returns the address of `kubectl port-forward`. */
+function publicHostOf(site: string): string {
+  const agent = readSettings(site, 'agent');
+  const address = tryNormaliseAddress(
+    agent.get('discovery') ?? agent.get('discovery.0') ?? '',
+    ports.reports,
+  );
+  return typeof address === 'string' ? parseHostPort(address).host : '127.0.0.1';
 }

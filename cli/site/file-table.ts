@@ -57,6 +57,8 @@ const table = {
   gitignore: adopted(file('.gitignore', 'host', 'public', isText, 'kept')),
   compose: file('docker-compose.yml', 'host', 'public', isText, 'merged'),
   composeEnv: adopted(file('.env', 'host', 'public', isText, 'merged')),
+  helmValues: adopted(file('helm-values.yaml', 'host', 'public', isText, 'kept')),
+  dashboardToken: adopted(file('dashboard.token', 'host', 'secret', isText, 'kept')),
 
   signingKey: file('site.seed', 'provisioner', 'secret', isText, 'fixed-key'),
   publicKey: file('site.public', 'both', 'public', isText, 'backup'),

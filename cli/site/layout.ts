@@ -42,6 +42,11 @@ export function isSite(directory: string): boolean {
   return existsSync(siteFile(directory, sitePaths.provisioner));
 }
 
+/** Returns true if the site's services run from the Helm chart, so that neither they nor the store are on this host. */
+export function isOnKubernetes(directory: string): boolean {
+  return layoutOf(directory) === 'flat' && existsSync(join(directory, sitePaths.helmValues));
+}
+
 /** The directory from which the systemd units and the containers read their settings. */
 export const systemDirectory = '/etc/slipway';
 

@@ -7,6 +7,7 @@ import { discoverySchema } from '../../services/discovery/config.js';
 import { provisionerSchema } from '../../services/provisioner/config.js';
 import { path } from '../../shared/config/fields.js';
 import { resolvePaths } from '../../shared/config/paths.js';
+import { quoteWord, splitWords } from '../../shared/process/shell-words.js';
 import { CommandError } from '../command-error.js';
 import { sitePaths } from './file-table.js';
 import { placeOf, type SiteLayout } from './layout.js';
@@ -53,6 +54,13 @@ export class SettingsFile {
       const node = this.document.getIn(setting, true);
       if (isScalar(node)) node.value = relative(this.#folderIn(layout), place(file)) || '.';
     }
+  }
+
+  /** Replaces each word of the helper's command, if there is one. */
+  moveHelper(newPathOf: (word: string) => string): void {
+    const command = this.document.get('helper');
+    if (typeof command !== 'string') return;
+    this.document.set('helper', splitWords(command).map(newPathOf).map(quoteWord).join(' '));
   }
 
   /** Sets the addresses for a container. The compose file decides the addresses on the host. */

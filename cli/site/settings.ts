@@ -13,10 +13,17 @@ import type { Service } from './file-table.js';
 import { sitePaths } from './file-table.js';
 import { layoutOf, siteFile } from './layout.js';
 
-const schemas = { discovery: discoverySchema, provisioner: provisionerSchema, agent: agentSchema };
+export const settingsSchemas = {
+  discovery: discoverySchema,
+  provisioner: provisionerSchema,
+  agent: agentSchema,
+};
 
 /** Returns the unvalidated values by their dotted names, with absolute paths. An unreadable file has none. */
-export function readSettings(site: string, program: keyof typeof schemas): ReadonlyMap<string, string> {
+export function readSettings(
+  site: string,
+  program: keyof typeof settingsSchemas,
+): ReadonlyMap<string, string> {
   const flatten = (value: unknown, names: string[]): [string, string][] =>
     typeof value === 'object'
       ? Object.entries(value ?? {}).flatMap(([name, inner]) => flatten(inner, [...names, name]))
@@ -26,7 +33,7 @@ export function readSettings(site: string, program: keyof typeof schemas): Reado
     env: process.env,
     warn: () => {},
   };
-  return new Map(flatten(resolvePaths(rawSettings(site, program), schemas[program], context), []));
+  return new Map(flatten(resolvePaths(rawSettings(site, program), settingsSchemas[program], context), []));
 }
 
 /**
@@ -40,7 +47,7 @@ export function readSettingPaths(
   root: string,
 ): { setting: string; path: string }[] {
   const found: { setting: string; path: string }[] = [];
-  resolvePaths(rawSettings(site, service), schemas[service], {
+  resolvePaths(rawSettings(site, service), settingsSchemas[service], {
     folder: dirname(siteFile(root, sitePaths[service], layoutOf(site))),
     env: process.env,
     warn: () => {},
@@ -59,10 +66,10 @@ export function isPublishing(site: string): boolean {
 
 /** Returns true if the settings file itself contains a secret, such as a database password. */
 export function hasInlineSecret(site: string, service: Service): boolean {
-  return secretsIn(rawSettings(site, service), schemas[service]).length > 0;
+  return secretsIn(rawSettings(site, service), settingsSchemas[service]).length > 0;
 }
 
-function rawSettings(site: string, program: keyof typeof schemas): object {
+function rawSettings(site: string, program: keyof typeof settingsSchemas): object {
   try {
     return readConfigFile({ path: siteFile(site, sitePaths[program]), namedBy: undefined }).settings;
   } catch (error) {

@@ -374,6 +374,13 @@ export function loadStorageConfig(
   return { site: config.site, data_dir: config.data_dir, ...(member && { member }) };
 }
 
+/** Loads the settings without reading the files that they name. @throws ConfigError */
+export function loadSettingsOnly(source: ConfigSource): Settings {
+  const { config } = loadSettings(source);
+  checkSecretsDirectory(config, resolve(chooseFile(source, 'provisioner').path));
+  return config;
+}
+
 /** Loads only the `certificates` settings. The others may be missing or invalid. @throws ConfigError */
 export function loadCertificateSettings(source: ConfigSource): CertificateSettings {
   const unchecked = Object.fromEntries(Object.keys(fields).map((key) => [key, z.unknown().optional()]));

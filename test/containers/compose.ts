@@ -31,6 +31,8 @@ const freePorts = {
   NODES_MONITOR_PORT: '0',
 };
 
+export const hasDocker: boolean = outputOf(['docker', 'info']) !== undefined;
+
 interface Compose {
   readonly command: readonly string[];
   readonly version: string;
@@ -38,7 +40,7 @@ interface Compose {
 
 /** Returns each installed version of Compose, newest first, or none without Docker. COMPOSE names a further program. */
 function findComposes(): Compose[] {
-  if (outputOf(['docker', 'info']) === undefined) return [];
+  if (!hasDocker) return [];
   const commands = [['docker', 'compose'], ['docker-compose'], process.env.COMPOSE?.split(' ') ?? []];
   const byVersion = new Map<string, Compose>();
   for (const command of commands.filter((each) => each.length > 0)) {

@@ -1,17 +1,17 @@
 // Follows "Run in containers" in docs/guides/deploy.md and the backup guide, with their own commands and a real agent.
 // Only the host name, the directories and the clock differ.
 
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { parse } from 'yaml';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { MovableClock } from '../support/movable-clock.js';
+import { boot } from './agent.js';
 import { describeWithCompose } from './compose.js';
+import { block } from './guide.js';
 
 const patiently = { timeout: 240_000, interval: 2_000 };
 
@@ -40,37 +40,6 @@ function newHost(compose: string) {
     rmSync(root, { recursive: true });
   });
   return { root, run, inSite };
-}
-
-/** Returns the guide's shell block that contains the text. */
-function block(guide: string, text: string): string {
-  const page = readFileSync(join(projectRoot(), `docs/guides/${guide}.md`), 'utf8');
-  const found = [...page.matchAll(/^```sh\n(.*?)^```/gms)].find(([, code]) => code?.includes(text));
-  return found?.[1] ?? expect.fail(`${guide} has no block with ${text}`);
-}
-
-/** Starts an agent with the files of the user data, below `root`. */
-function boot(root: string, userData: string, clock: MovableClock): void {
-  for (const { path, content, encoding } of parse(userData).write_files) {
-    const text = Buffer.from(content, encoding ? 'base64' : 'utf8').toString();
-    writeFileSync(join(root, path.split('/').at(-1)), text, { mode: 0o600 });
-  }
-  const env = {
-    ...clock.env,
-    PATH: process.env.PATH,
-    SLIPWAY_IDENTITY: 'web-1.example.net',
-    SLIPWAY_JWT_FILE: join(root, 'provisioning.jwt'),
-    SLIPWAY_CONFIG_DIR: join(root, 'node'),
-    SLIPWAY_STATE_DIR: join(root, 'state'),
-  };
-  const args = ['--import', 'tsx', 'services/agent/main.ts', '--config', join(root, 'agent.yaml')];
-  const agent = spawn(process.execPath, args, {
-    cwd: projectRoot(),
-    env,
-    stdio: ['ignore', 'ignore', 'inherit'],
-  });
-  const exited = once(agent, 'exit');
-  onTestFinished(async () => void (agent.kill() && (await exited)));
 }
 
 describeWithCompose('a site in two containers', (command) => {

@@ -1,5 +1,6 @@
 // Checks that the CLI reference lists exactly the commands, flags and exit codes of the slipway command.
 
+import { Readable } from 'node:stream';
 import type { Command } from 'commander';
 import { describe, expect, test } from 'vitest';
 import { exitCodes } from '../../cli/command-error.js';
@@ -25,6 +26,7 @@ const silentTerminal: Terminal = {
   out: () => {},
   drained: () => undefined,
   err: () => {},
+  openInput: () => Readable.from([]),
   readInput: async () => '',
   now: () => new Date(0),
   env: {},

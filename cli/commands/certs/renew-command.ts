@@ -12,6 +12,7 @@ import { type RenewOptions, renewCredentials } from '../../site/certs/renew.js';
 import { siteDirectories } from '../../site/file-table.js';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
 import { collectHost } from '../../site/hosts.js';
+import { secretsReminder } from '../../site/kubernetes/reminder.js';
 import { isSite, systemDirectory } from '../../site/layout.js';
 import type { Terminal } from '../../terminal.js';
 
@@ -41,6 +42,7 @@ export function defineRenew(certs: Command, terminal: Terminal): void {
           terminal.out(
             '\nRunning services reload these files. Copy them to each other machine that uses them.\n',
           );
+          for (const line of secretsReminder(place.site)) terminal.out(`${line}\n`);
           if (place.site === systemDirectory) startFailedUnits(terminal);
         }
         if (states.includes('failed')) throw new SilentExitError(exitCodes.failed);

@@ -10,7 +10,7 @@ import { ConfigError } from '../../../shared/config-error.js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { sitePaths } from '../../site/file-table.js';
 import { siteAt } from '../../site/find.js';
-import { enclosingSite, hostPathOf, layoutOf, siteFile } from '../../site/layout.js';
+import { enclosingSite, hostPathOf, isOnKubernetes, layoutOf, siteFile } from '../../site/layout.js';
 
 /** Services that have a configuration file. The mock node only has flags. */
 export const checkedServices = ['discovery', 'provisioner', 'agent'] as const;
@@ -40,7 +40,8 @@ export async function checkConfiguration(
   const warnings: string[] = [];
   const problems: Problem[] = [];
   if (service !== 'agent' && site !== undefined && path === siteFile(site, sitePaths[service])) {
-    if (layoutOf(site) === 'compose') source = { ...source, hostPathOf: (each) => hostPathOf(site, each) };
+    if (layoutOf(site) === 'compose' || isOnKubernetes(site))
+      source = { ...source, hostPathOf: (each) => hostPathOf(site, each) };
     const { findUnreadable } = await import('../../site/access/check.js');
     for (const { setting, message, preventsStart } of await findUnreadable(site, service)) {
       if (preventsStart) problems.push({ path: setting, message });

@@ -7,11 +7,18 @@ import { parseIp } from '../../../shared/net/addresses.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { UsageError } from '../../command-error.js';
 import { lifetimeDays } from '../../site/certs/lifetimes.js';
-import { operatorContext, type SavedContext, type SiteContext, saveSiteContext } from '../../site/context.js';
+import {
+  contextOf,
+  operatorContext,
+  type SavedContext,
+  type SiteContext,
+  saveSiteContext,
+} from '../../site/context.js';
 import { createSite } from '../../site/create/create-site.js';
 import { sitePaths } from '../../site/file-table.js';
 import { type Host, parseHost } from '../../site/hosts.js';
-import { isSite, layoutOf, siteFile } from '../../site/layout.js';
+import { installCommands } from '../../site/kubernetes/advice.js';
+import { isOnKubernetes, isSite, layoutOf, siteFile } from '../../site/layout.js';
 import { type SiteNetwork, siteNetwork } from '../../site/network.js';
 import { installSite, type Runtime } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
@@ -24,6 +31,7 @@ interface Options {
   readonly publish?: true;
   readonly systemd?: true;
   readonly compose?: true;
+  readonly kubernetes?: true;
   readonly context?: string | false;
 }
 
@@ -56,43 +64,52 @@ export function defineInit(init: Command, terminal: Terminal): void {
         'systemd',
       ),
     )
+    .addOption(
+      new Option('--kubernetes', 'prepare the site for the Helm chart; implies --publish').conflicts([
+        'systemd',
+        'compose',
+      ]),
+    )
     .option('--context <NAME>', "name of the operator's context (default: the name of DIR)", parseContextName)
     .option('--no-context', 'do not save a context')
     .addHelpText('after', forceHelp)
-    .action(
-      async (directory: string, { host, force, publish, systemd, compose, context: wanted }: Options) => {
-        if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');
-        if (systemd) assertSystemdSite(directory);
-        const runtime = systemd
-          ? 'systemd'
-          : compose || layoutOf(directory) === 'compose'
-            ? 'compose'
-            : 'manual';
-        const isReplaced = isSite(directory);
-        const copies = await createSite({
-          directory,
-          host,
-          force: force === true,
-          publish: publish === true,
-          runtime,
-          now: terminal.now(),
-        });
-        const site = resolve(directory);
-        await installSite(site, runtime, terminal);
-        const network = siteNetwork(host);
-        const context = operatorContext(site, network);
-        const saved =
-          wanted === false
-            ? undefined
-            : await saveSiteContext(context, { directory: site, wanted, env: terminal.env });
-        terminal.out(nextSteps(site, network, connectionSteps(context, saved), runtime));
-        if (isReplaced)
-          terminal.out(
-            '\nThe settings files and the helper were replaced. Repeat your edits, then restart the services.\n',
-          );
-        for (const copy of copies) terminal.out(`Kept the old version as ${copy}\n`);
-      },
-    );
+    .action(async (directory: string, options: Options) => {
+      const { host, force, publish, systemd, kubernetes, context: wanted } = options;
+      if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');
+      if (systemd) assertSystemdSite(directory);
+      const runtime = chooseRuntime(directory, options);
+      const isReplaced = isSite(directory);
+      const copies = await createSite({
+        directory,
+        host,
+        force: force === true,
+        publish: publish === true || kubernetes === true,
+        runtime,
+        now: terminal.now(),
+      });
+      const site = resolve(directory);
+      await installSite(site, runtime, terminal);
+      const network = siteNetwork(host);
+      const context = runtime === 'kubernetes' ? contextOf(site) : operatorContext(site, network);
+      const saved =
+        wanted === false
+          ? undefined
+          : await saveSiteContext(context, { directory: site, wanted, env: terminal.env });
+      terminal.out(nextSteps(site, network, connectionSteps(context, saved), runtime));
+      if (isReplaced)
+        terminal.out(
+          '\nThe settings files and the helper were replaced. Repeat your edits, then restart the services.\n',
+        );
+      for (const copy of copies) terminal.out(`Kept the old version as ${copy}\n`);
+    });
+}
+
+/** Without an option, an existing site stays in its containers. */
+function chooseRuntime(directory: string, { systemd, compose, kubernetes }: Options): Runtime {
+  if (systemd) return 'systemd';
+  if (kubernetes) return 'kubernetes';
+  if (compose || layoutOf(directory) === 'compose') return 'compose';
+  return isOnKubernetes(directory) ? 'kubernetes' : 'manual';
 }
 
 function parseHostOption(text: string): Host {
@@ -143,6 +160,9 @@ Once every agent has a node key, set "node_keys: required" in ${path(sitePaths.p
 
   cd ${shellWord(directory)}
   docker compose up -d`,
+    kubernetes: `Set image.registry in ${sitePaths.helmValues}, start the services, and point the site's host at the Service slipway:
+
+  ${installCommands(directory).join('\n  ')}`,
     systemd:
       'The units slipway-discovery and slipway-provisioner are enabled and starting. Their logs are in the journal.',
     manual: `Start the services, and an agent for this machine, each in its own terminal:

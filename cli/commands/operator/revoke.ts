@@ -15,6 +15,7 @@ import { withOperators } from '../../connection/connect.js';
 import type { ConnectionOptions } from '../../connection/options.js';
 import { readText } from '../../files/read.js';
 import type { SiteChoice } from '../../site/find.js';
+import { secretsReminder } from '../../site/kubernetes/reminder.js';
 import {
   certificatesIn,
   connectedSite,
@@ -74,6 +75,7 @@ export async function revokeOperator(who: string, options: RevokeOptions, termin
       (error: unknown) => unconfirmed.push(`revoked_tokens: ${messageOf(error)}`),
     );
   }
+  for (const line of secretsReminder(site?.directory)) say(line);
   if (files.length === 0) {
     say('After a restart, discovery enforces it only once a provisioner connects. To cover that time,');
     say("add these lines to the file in discovery's revoked_tokens setting:");

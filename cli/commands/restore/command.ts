@@ -14,6 +14,7 @@ import { removeAbandonedStaging } from '../../site/backup/staging.js';
 import { nameCas, readRotations } from '../../site/ca/rotation.js';
 import { contextOf, type SavedContext, saveSiteContext } from '../../site/context.js';
 import { sitePaths } from '../../site/file-table.js';
+import { restoreCommands } from '../../site/kubernetes/advice.js';
 import { siteFile } from '../../site/layout.js';
 import type { NewerCas } from '../../site/restore/newer-cas.js';
 import { type RestoredSite, type RestoreOptions, restoreSite } from '../../site/restore/restore-site.js';
@@ -33,6 +34,12 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
         '--compose',
         'prepare the site for "docker compose up" (the default for a compose site)',
       ).conflicts('systemd'),
+    )
+    .addOption(
+      new Option(
+        '--kubernetes',
+        'prepare the site for the Helm chart (the default for such a site)',
+      ).conflicts(['systemd', 'compose']),
     )
     .option('--force', 'replace existing files and an existing store, and keep copies of them')
     .option('--cluster-url-file <FILE>', 'use the PostgreSQL database whose URL is in this file')
@@ -83,6 +90,7 @@ function nextSteps(
       (name) => `slipway ${name} --config ${quoteWord(siteFile(site, sitePaths[name]))}`,
     ),
     compose: ["docker compose up -d --force-recreate    # in the site's directory"],
+    kubernetes: restoreCommands(site),
     systemd: [],
   }[runtime];
   const select =
@@ -90,8 +98,12 @@ function nextSteps(
   const usesNodeKeys = !['off', 'false'].includes(
     readSettings(site, 'provisioner').get('node_keys') ?? 'off',
   );
+  const pending =
+    runtime === 'kubernetes'
+      ? `The commands below load the store into the volume or database that ${sitePaths.helmValues} chooses.`
+      : 'The provisioner loads the store when it first starts.';
   return `Restored the backup of ${created} to ${site}.
-${store === undefined ? 'The provisioner loads the store when it first starts.' : `The store is in ${store}.`}
+${store === undefined ? pending : `The store is in ${store}.`}
 ${context.kind === 'saved' ? `The operator's context is ${context.name}.` : `No context was saved: ${context.why}.`}
 ${kept.length === 0 ? '' : `The replaced data is kept in:\n${list(kept)}`}The backup left out:
 ${list(leftOut)}

@@ -1,12 +1,15 @@
 // The `slipway token revoke` command, which revokes provisioning tokens at the provisioner or in a file.
 
 import { existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { emptyRevocationList, parseRevocationEntry } from '../../../shared/trust/revoked-tokens.js';
 import { UsageError } from '../../command-error.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { readTokenFingerprint } from '../../options/token.js';
+import { secretsReminder } from '../../site/kubernetes/reminder.js';
+import { enclosingSite } from '../../site/layout.js';
 import { appendToList, readList } from '../../site/revocation-list.js';
 import type { Terminal } from '../../terminal.js';
 import { abbreviationLength } from './list.js';
@@ -97,6 +100,7 @@ async function revokeInFile(
   for (const [entry, label] of labels) {
     terminal.out(`${label}  ${listed.has(entry) ? 'already revoked' : 'revoked'} as ${entry}\n`);
   }
+  for (const line of secretsReminder(enclosingSite(dirname(resolve(path))))) terminal.err(`${line}\n`);
   if (isNew) {
     terminal.err(
       `created ${path}: set revoked_tokens to it in discovery and the provisioner, and restart them\n`,

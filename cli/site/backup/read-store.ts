@@ -25,7 +25,7 @@ import type { ConnectionOptions } from '../../connection/options.js';
 import type { Spool, Spooled } from '../../files/spool.js';
 import type { Terminal } from '../../terminal.js';
 import { contextOf } from '../context.js';
-import { layoutOf, siteFile } from '../layout.js';
+import { isOnKubernetes, layoutOf, siteFile } from '../layout.js';
 import { readSettings } from '../settings.js';
 import { exportStore } from './export-store.js';
 import { assertWithinLimits } from './limits.js';
@@ -131,6 +131,8 @@ async function directly(
   sink: SnapshotSink,
   progress: Progress,
 ): Promise<StoreSource> {
+  if (isOnKubernetes(site))
+    throw new Error('it is in the cluster. Start the provisioner, or pass its address with --provisioner.');
   const store = storeOf(site, terminal);
   const { url, dataDir } = store;
   if (url !== undefined)

@@ -23,11 +23,21 @@ import { readPublishedPorts } from '../compose-file.js';
 import { siteDirectories, siteFiles, sitePaths } from '../file-table.js';
 import type { Host } from '../hosts.js';
 import { newKeyPair } from '../key-pair.js';
-import { isSite, layoutOf, mounts, placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.js';
+import {
+  isOnKubernetes,
+  isSite,
+  layoutOf,
+  mounts,
+  placeOf,
+  type SiteLayout,
+  siteFile,
+  systemDirectory,
+} from '../layout.js';
 import { ports, siteNetwork } from '../network.js';
 import { chooseSecretsDir } from '../publishing.js';
 import { composeYaml } from '../runtime/compose.js';
 import { createProject } from '../runtime/compose-project.js';
+import { createKubernetesFiles } from '../runtime/kubernetes.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { unitFiles } from '../runtime/systemd.js';
 import { type Program, SettingsFile } from '../settings-file.js';
@@ -69,6 +79,7 @@ export async function createSite({
 }: SiteOptions): Promise<string[]> {
   const layout = runtime === 'compose' ? 'compose' : 'flat';
   const path = (name: keyof typeof sitePaths) => siteFile(directory, sitePaths[name], layout);
+  refuseKubernetesMove(directory, runtime);
   refuseConflicts(directory, layout, force);
   const secretsDir = await chooseSecretsDir(directory, layout, publish);
   const seed = (await readIfExists(path('signingKey'))) ?? newKeyPair().seed.reveal();
@@ -142,6 +153,7 @@ export async function createSite({
   const copies = keepEdits(directory, [...files, ...(runtime === 'systemd' ? unitFiles() : [])], now);
   for (const each of files) await writeAtomically(each, force);
   for (const name of ['digestKey', 'token'] as const) copyOwner(path('signingKey'), path(name));
+  if (runtime === 'kubernetes') await createKubernetesFiles(directory);
   return copies;
 }
 
@@ -152,6 +164,15 @@ function forContainer(program: Program, text: string, secretsDir: string | undef
   // Unlike the other paths, this one is already relative to the container's directory.
   if (program === 'provisioner' && secretsDir !== undefined) file.document.set('secrets_dir', secretsDir);
   return String(file);
+}
+
+/** The site would start without its store. */
+function refuseKubernetesMove(directory: string, runtime: Runtime): void {
+  const wasOnKubernetes = isOnKubernetes(directory);
+  if (!isSite(directory) || wasOnKubernetes === (runtime === 'kubernetes')) return;
+  throw new CommandError(
+    `${directory} has a site that ${wasOnKubernetes ? 'runs' : 'does not run'} on Kubernetes. Nothing was changed. To move it with its data, use "slipway backup" and "slipway restore --${runtime}".`,
+  );
 }
 
 function refuseConflicts(directory: string, layout: SiteLayout, force: boolean): void {

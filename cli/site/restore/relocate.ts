@@ -12,7 +12,6 @@ import {
 import { join, relative } from 'node:path';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
-import { quoteWord, splitWords } from '../../../shared/process/shell-words.js';
 import { type PublishedPorts, readPublishedPorts } from '../compose-file.js';
 import { type Service, services, siteFiles, sitePaths } from '../file-table.js';
 import { layoutOf, mounts, placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.js';
@@ -72,7 +71,7 @@ export async function relocateSite(staging: string, { from, to, runtime }: Reloc
   const newRoot = after === 'compose' ? systemDirectory : to;
   const newPathOf = (path: string) =>
     isWithin(path, oldRoot) ? join(newRoot, place(relative(oldRoot, path))) : path;
-  moveHelper(settings, newPathOf);
+  settings.provisioner?.moveHelper(newPathOf);
   // An unmounted file keeps its relative path, which works again once the operator moves it to provisioner/.
   const staysUnmounted = (file: string) => after === 'compose' && place(file) === file;
   moveProfiles(staging, oldRoot, (path) => {
@@ -81,6 +80,7 @@ export async function relocateSite(staging: string, { from, to, runtime }: Reloc
   });
   if (runtime === 'manual') settings.provisioner?.document.set('data_dir', 'data');
   else settings.provisioner?.document.delete('data_dir');
+  if (runtime === 'kubernetes') dropMemberSettings(settings);
   if (after === 'compose') for (const mount of mounts) mkdirSync(join(staging, mount), { recursive: true });
   moveFiles(staging, files, place);
 
@@ -143,11 +143,10 @@ async function composePlace(staging: string, oldRoot: string): Promise<Place> {
   };
 }
 
-function moveHelper({ provisioner }: Settings, newPathOf: (path: string) => string): void {
-  const command = provisioner?.document.get('helper');
-  if (typeof command !== 'string') return;
-  const words = splitWords(command).map(newPathOf);
-  provisioner?.document.set('helper', words.map(quoteWord).join(' '));
+/** The chart sets these. */
+function dropMemberSettings({ provisioner }: Settings): void {
+  for (const name of ['url', 'url_file', 'name', 'advertise'])
+    if (provisioner?.document.hasIn(['cluster', name])) provisioner.document.deleteIn(['cluster', name]);
 }
 
 function listenAddresses({ discovery, provisioner }: Settings): PublishedPorts {

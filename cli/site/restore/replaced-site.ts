@@ -22,7 +22,7 @@ import { storeOf } from '../backup/site-store.js';
 import { recordCertificate } from '../certs/development.js';
 import { contextOf } from '../context.js';
 import { services, siteDirectories, siteFiles, sitePaths } from '../file-table.js';
-import { isSite, layoutOf, placeOf, siteFile } from '../layout.js';
+import { isOnKubernetes, isSite, layoutOf, placeOf, siteFile } from '../layout.js';
 import { holdersOf } from '../operators.js';
 import { readSettings } from '../settings.js';
 
@@ -31,6 +31,8 @@ export async function inspectReplacedSite(
   site: string,
   terminal: Terminal,
 ): Promise<RestoreTarget | undefined> {
+  // Pods do not read this directory, and `kubernetes load-store` checks that they have stopped.
+  if (isOnKubernetes(site)) return undefined;
   try {
     const store = storeOf(site, terminal);
     if (layoutOf(site) === 'flat' && store.url === undefined)

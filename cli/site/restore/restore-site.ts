@@ -28,10 +28,12 @@ import { readArchive } from '../backup/read-archive.js';
 import { storeOf } from '../backup/site-store.js';
 import { createStaging } from '../backup/staging.js';
 import { type Service, services, siteDirectories, sitePaths } from '../file-table.js';
-import { isSite, layoutOf, placeOf, siteFile } from '../layout.js';
+import { isOnKubernetes, isSite, layoutOf, placeOf, siteFile } from '../layout.js';
 import { adoptProject } from '../runtime/compose-project.js';
+import { createKubernetesFiles } from '../runtime/kubernetes.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { FileSwap } from './file-swap.js';
+import { setAside } from './move-files.js';
 import { keepNewerCas, type NewerCas } from './newer-cas.js';
 import { relocateSite } from './relocate.js';
 import {
@@ -45,6 +47,7 @@ import {
 export interface RestoreOptions {
   readonly systemd?: true;
   readonly compose?: true;
+  readonly kubernetes?: true;
   readonly force?: true;
   readonly clusterUrlFile?: string;
   /** False for `--no-cluster`. */
@@ -88,7 +91,7 @@ export async function restoreSite(
   const variable = ['SLIPWAY_CLUSTER_URL', 'SLIPWAY_CLUSTER_URL_FILE'].find((name) => terminal.env[name]);
   if (variable !== undefined && choosesStore(options))
     throw new UsageError(`${variable} would override the chosen store; unset it`);
-  const id = `${terminal.now().toISOString().replace(/\D/g, '').slice(0, 14)}_${randomBytes(3).toString('hex')}`;
+  const id = newRestoreId(terminal.now());
 
   const aside = join(site, siteDirectories.replaced, id);
   const creation = new FileSwap(site, aside);
@@ -102,6 +105,11 @@ export async function restoreSite(
     creation.undo();
     throw error;
   }
+}
+
+/** Returns a unique ID, which names the copies of the replaced files and store. */
+export function newRestoreId(now: Date): string {
+  return `${now.toISOString().replace(/\D/g, '').slice(0, 14)}_${randomBytes(3).toString('hex')}`;
 }
 
 async function restoreStaged(job: RestoreJob): Promise<RestoredSite> {
@@ -124,7 +132,7 @@ async function restoreStaged(job: RestoreJob): Promise<RestoredSite> {
     swap.makeDirectory(join(site, pending, '..'), 0o755);
     await swap.install(staged, pending);
     await swap.install(staged);
-    if (files.runtime !== 'compose')
+    if (!isInContainers(files.runtime))
       loaded = await loadPendingRestore(join(site, pending), storeOf(site, terminal), progress);
   } catch (error) {
     swap.undo();
@@ -148,7 +156,7 @@ async function prepareSnapshot(
 ): Promise<void> {
   const { staging, progress } = job;
   const path = join(staging, archivePaths.store);
-  const isLoadedLater = runtime === 'compose';
+  const isLoadedLater = isInContainers(runtime);
   if (old !== undefined && (isLoadedLater || newDataDir(job) !== old.dataDir))
     await mergeIntoSnapshot(path, old, progress);
   else if (isLoadedLater) await new SnapshotFile(path).validate(progress.step('Checking the store'));
@@ -175,11 +183,11 @@ async function stageFiles(
   const staged = join(staging, archivePaths.site);
   if (!isSite(staged)) throw new CommandError(`cannot use ${file}: it has no ${sitePaths.provisioner}`);
   const wasCompose = layoutOf(staged) === 'compose';
-  const runtime = options.systemd
-    ? 'systemd'
-    : options.compose || wasCompose || layoutOf(site) === 'compose'
-      ? 'compose'
-      : 'manual';
+  const runtime = chooseRuntime(options, site, staged);
+  if (runtime === 'kubernetes' && choosesStore(options))
+    throw new UsageError(
+      `--cluster-url-file and --no-cluster do not apply on Kubernetes; choose the store with postgres.secret in ${sitePaths.helmValues}`,
+    );
   keepOwnFiles(site, staged);
   const { place, unmounted } = await relocateSite(staged, { from, to: site, runtime });
   for (const name of unmounted)
@@ -192,6 +200,8 @@ async function stageFiles(
   keepRevokedTokens(site, staged);
   // The staged site may have gained provisioner/ only now.
   if (runtime === 'compose') keepOwnFiles(site, staged);
+  if (runtime === 'kubernetes') await createKubernetesFiles(staged);
+  else setAside(staged, sitePaths.helmValues);
   const readers = new Map<string, readonly Service[]>();
   for (const entry of [...directories, ...files]) {
     const name = relative(archivePaths.site, entry.path);
@@ -200,6 +210,23 @@ async function stageFiles(
     readers.set(place(name), entry.readers ?? ofMount);
   }
   return { runtime, readers };
+}
+
+/** Without an option, the replaced site decides, and then the backup. */
+function chooseRuntime(options: RestoreOptions, site: string, staged: string): Runtime {
+  if (options.systemd) return 'systemd';
+  if (options.compose) return 'compose';
+  if (options.kubernetes) return 'kubernetes';
+  for (const directory of [site, staged]) {
+    if (layoutOf(directory) === 'compose') return 'compose';
+    if (isOnKubernetes(directory)) return 'kubernetes';
+  }
+  return 'manual';
+}
+
+/** This command cannot reach the store of such a site. */
+function isInContainers(runtime: Runtime): boolean {
+  return runtime === 'compose' || runtime === 'kubernetes';
 }
 
 /** Returns the folder of the pending restore, relative to the site. */

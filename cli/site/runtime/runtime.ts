@@ -11,11 +11,11 @@ import { installCompose } from './compose.js';
 import { installUnits, startUnits } from './systemd.js';
 
 /** `manual` leaves starting the services to the operator. */
-export type Runtime = 'manual' | 'systemd' | 'compose';
+export type Runtime = 'manual' | 'systemd' | 'compose' | 'kubernetes';
 
 /**
  * Keeps the site's secrets out of git, and lets the services read their files. It then starts the systemd units, or leaves
- * the site ready for `docker compose up`.
+ * the site ready for `docker compose up` or Helm.
  *
  * @param site an absolute path
  * @param readers the access that the services had in the site's original

@@ -7,6 +7,7 @@ export {
   type Restored,
   type RestoreRequest,
   type RestoreTarget,
+  StoreExistsError,
 } from '../restore/pending-restore.js';
 export { readUrlFile } from '../settings/cluster.js';
 export { importDataDir } from '../store/import-data-dir.js';

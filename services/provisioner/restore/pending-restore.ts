@@ -59,6 +59,18 @@ export interface Restored {
   readonly replaced: string | undefined;
 }
 
+/** The target has data, and the request does not allow replacing it. */
+export class StoreExistsError extends StartError {
+  readonly store: string;
+
+  constructor(store: string) {
+    super(
+      `${store} already has a store; to replace it and keep a copy, repeat "slipway restore" with --force`,
+    );
+    this.store = store;
+  }
+}
+
 interface PendingRestore extends RestoreRequest {
   readonly snapshot: SnapshotFile;
   readonly progress: Progress;
@@ -125,10 +137,7 @@ async function readRequest(folder: string): Promise<RestoreRequest> {
 }
 
 function assertForced({ force }: RestoreRequest, store: string): void {
-  if (force) return;
-  throw new StartError(
-    `${store} already has a store; to replace it and keep a copy, repeat "slipway restore" with --force`,
-  );
+  if (!force) throw new StoreExistsError(store);
 }
 
 /** Returns the new store's content. */

@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { onTestFinished } from 'vitest';
 import { runSlipway } from '../../../cli/slipway.js';
 import type { ServiceName } from '../../../cli/terminal.js';
@@ -48,6 +49,7 @@ export async function slipway(argv: readonly string[], options: SlipwayOptions =
       err += text;
       options.onErr?.(err);
     },
+    openInput: () => Readable.from([Buffer.from(options.input ?? '')]),
     readInput: async () => options.input ?? '',
     ask: typeof answer === 'string' ? async () => answer : answer,
     now: () => options.now ?? new Date(),

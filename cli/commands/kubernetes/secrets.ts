@@ -1,0 +1,40 @@
+// The `slipway kubernetes secrets` command.
+
+import { type Command, InvalidArgumentError } from 'commander';
+import { stringify } from 'yaml';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
+import { siteSecrets } from '../../site/kubernetes/site-secrets.js';
+import type { Terminal } from '../../terminal.js';
+
+const help = `
+The output has private keys. Apply it again after each change to the site's files, such as a renewal or a rotation:
+  slipway kubernetes secrets | kubectl apply --server-side -f -
+
+Pods reload the files, but need "kubectl rollout restart" for changed settings.`;
+
+export function defineSecrets(kubernetes: Command, terminal: Terminal): void {
+  kubernetes
+    .command('secrets')
+    .description("Print the site's settings and keys as the Secrets that the Helm chart mounts")
+    .addOption(siteOption())
+    .option('--release <NAME>', 'the name of the Helm release', parseRelease, 'slipway')
+    .addHelpText('after', help)
+    .action(({ release, ...choice }: SiteChoice & { readonly release: string }) => {
+      const warn = (message: string) => terminal.err(`warning: ${printable(message)}\n`);
+      const labels = { 'app.kubernetes.io/name': 'slipway', 'app.kubernetes.io/instance': release };
+      for (const [name, { data }] of siteSecrets(findSite(choice, terminal), warn)) {
+        const metadata = { name: `${release}-${name}`, labels };
+        const secret = { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data };
+        // kubectl reads YAML 1.1, in which a name such as "no" or "1_0" needs quotes.
+        terminal.out(`---\n${stringify(secret, { compat: 'yaml-1.1', lineWidth: 0 })}`);
+      }
+    });
+}
+
+function parseRelease(text: string): string {
+  if (/^[a-z][a-z0-9-]{0,39}(?<!-)$/.test(text)) return text;
+  throw new InvalidArgumentError(
+    'Expected at most 40 small letters, digits and inner hyphens, starting with a letter.',
+  );
+}

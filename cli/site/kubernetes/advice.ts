@@ -1,0 +1,33 @@
+// Formats the commands that an operator runs for a site on Kubernetes.
+
+import { join } from 'node:path';
+import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
+import { pendingFiles } from '../../../services/provisioner/offline/restore.js';
+import { quoteWord } from '../../../shared/process/shell-words.js';
+import { projectRoot } from '../../files/project-root.js';
+import { sitePaths } from '../file-table.js';
+
+const applySecrets = 'slipway kubernetes secrets | kubectl apply --server-side -f -';
+
+/** Returns the shell lines that start a new site. */
+export function installCommands(site: string): string[] {
+  return [`cd ${quoteWord(site)}`, applySecrets, helmUpgrade()];
+}
+
+/** Returns the shell lines that load a restored site's store, and start the site only if that succeeds. */
+export function restoreCommands(site: string): string[] {
+  const snapshot = join(pendingRestoreFolder, pendingFiles.snapshot);
+  return [
+    `cd ${quoteWord(site)}`,
+    `${helmUpgrade()} --set restore=true`,
+    applySecrets,
+    'kubectl rollout status statefulset/slipway-provisioner',
+    `kubectl exec -i slipway-provisioner-0 -- slipway kubernetes load-store <${snapshot} &&`,
+    `  rm -r ${pendingRestoreFolder} && ${helmUpgrade()}`,
+  ];
+}
+
+function helmUpgrade(): string {
+  const chart = quoteWord(join(projectRoot(), 'deploy/helm'));
+  return `helm upgrade --install slipway ${chart} -f ${sitePaths.helmValues}`;
+}

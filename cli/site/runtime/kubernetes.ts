@@ -1,0 +1,27 @@
+// Creates the files that only a site on Kubernetes has.
+
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { writeAtomically } from '../../files/write.js';
+import { sitePaths } from '../file-table.js';
+
+const values = `# The values for Slipway's Helm chart. See docs/guides/deploy-on-kubernetes.md in the Slipway package.
+# Keep this file here: commands recognise by it that the site and its store are in a cluster.
+
+image:
+  # The registry and path to which you have pushed the images.
+  registry: ""
+service:
+  type: LoadBalancer
+`;
+
+/** Keeps the files that exist. */
+export async function createKubernetesFiles(site: string): Promise<void> {
+  const token = `${randomBytes(32).toString('hex')}\n`;
+  const files = [
+    { path: join(site, sitePaths.helmValues), text: values, isPrivate: false },
+    { path: join(site, sitePaths.dashboardToken), text: token, isPrivate: true },
+  ];
+  for (const file of files) if (!existsSync(file.path)) await writeAtomically(file, false);
+}

@@ -1,0 +1,7 @@
+apiVersion: v2
+name: slipway
+description: Slipway's discovery service, provisioner and dashboard
+type: application
+version: 0.5.0
+appVersion: 0.5.0
+kubeVersion: ">=1.25.0-0"
