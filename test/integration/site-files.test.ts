@@ -25,6 +25,7 @@ import { writeGitignores } from '../../cli/site/gitignore.js';
 import { placeOf } from '../../cli/site/layout.js';
 import { listFiles } from '../../cli/site/restore/move-files.js';
 import { adoptProject } from '../../cli/site/runtime/compose-project.js';
+import { createKubernetesFiles } from '../../cli/site/runtime/kubernetes.js';
 import { siteToBackUp, storesOf } from '../support/backup-suite.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
@@ -70,6 +71,7 @@ function staged(directory: string): string[] {
 
 test('the table lists every file that init writes, and accepts its content', async () => {
   const site = await composeSite();
+  await createKubernetesFiles(site);
   const written = siteFiles.filter(({ isFromRotation }) => !isFromRotation);
   const paths = written.map(({ path }) => placeOf(path, 'compose'));
   expect(listFiles(site).sort()).toEqual([...paths, 'provisioner/.gitignore'].sort());

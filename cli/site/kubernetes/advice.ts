@@ -18,6 +18,7 @@ export function installCommands(site: string): string[] {
 export function restoreCommands(site: string): string[] {
   const snapshot = join(pendingRestoreFolder, pendingFiles.snapshot);
   return [
+    "# These commands use kubectl's current namespace, and the release slipway.",
     `cd ${quoteWord(site)}`,
     `${helmUpgrade()} --set restore=true`,
     applySecrets,
