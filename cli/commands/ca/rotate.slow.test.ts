@@ -19,7 +19,7 @@ import {
 import { caKinds } from '../../site/file-table.js';
 import { siteFile } from '../../site/layout.js';
 import { nextStep, type SiteState } from './next-step.js';
-import { checklist } from './rotation-notes.js';
+import { approvalsToCopy, checklist, filesToCopy } from './rotation-notes.js';
 
 const [a, b] = await Promise.all([newCa('a'), newCa('b')]);
 
@@ -120,6 +120,15 @@ test.each([[[]], [['--compose']]])(
       ).toThrow('intermediate');
   },
 );
+
+test('names the command for the Secrets instead of files to copy if the site is on Kubernetes', async () => {
+  const root = testFolder();
+  const site = join(root, 'site');
+  await slipway(['init', site, '--host', 'site.example.net', '--kubernetes'], { env: { HOME: root } });
+  const reminder = [expect.stringContaining('slipway kubernetes secrets')];
+  expect(filesToCopy(site, caKinds)).toEqual(reminder);
+  expect(approvalsToCopy(site, caKinds)).toEqual(reminder);
+});
 
 test.each([
   ['new', b, 'STEP'],

@@ -11,7 +11,8 @@ import type { Rotation, Step } from '../../site/ca/rotation.js';
 import { casOf } from '../../site/ca/rotation-files.js';
 import type { CaKind, Service } from '../../site/file-table.js';
 import { filesOfCa, sitePaths } from '../../site/file-table.js';
-import { siteFile } from '../../site/layout.js';
+import { secretsReminder } from '../../site/kubernetes/reminder.js';
+import { isOnKubernetes, siteFile } from '../../site/layout.js';
 import { holdersOf, openSite } from '../../site/operators.js';
 import { readSettings } from '../../site/settings.js';
 import type { LaggingNode } from './next-step.js';
@@ -67,6 +68,7 @@ function colleaguesOfOldCa(site: string, rotation: Rotation): string[] {
 
 /** Lists the files that services on other machines need. The site CA's key is never among them. */
 export function filesToCopy(site: string, cas: readonly CaKind[]): string[] {
+  if (isOnKubernetes(site)) return secretsReminder(site);
   const ofSite = (service: Service) => [
     sitePaths.siteCa,
     sitePaths.caStatements,
@@ -90,6 +92,7 @@ export function filesToCopy(site: string, cas: readonly CaKind[]): string[] {
 export function approvalsToCopy(site: string, cas: readonly CaKind[]): string[] {
   const paths = approvedCas.filter((ca) => cas.includes(ca)).map((ca) => `  ${approvalFileOf(site, ca)}`);
   if (paths.length === 0) return [];
+  if (isOnKubernetes(site)) return secretsReminder(site);
   return [
     "If no provisioner reads these files from here, copy them beside the provisioners' CA keys:",
     ...paths,
