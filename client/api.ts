@@ -18,6 +18,8 @@ import type { SlipwayError } from './slipway-error.js';
 
 /** The limits of a new token. */
 export interface TokenOptions {
+  /** The rule whose JWT a machine must present with the token. `uses` then has no default limit. */
+  readonly joinRule?: string;
   /** How many nodes it may enrol, up to 1,000,000. Default: 1. */
   readonly uses?: number | undefined;
   /** `Infinity` gives a token that never expires. Default: one day. */
@@ -157,7 +159,7 @@ export interface Client {
   approveAuthorities(
     request: Partial<authorities.ApproveAuthoritiesRequest>,
   ): Promise<authorities.ApproveAuthoritiesResponse>;
-  /** Lists the stored facts, labels, token extensions and TPM of each node, ordered by identity. */
+  /** Lists the stored facts, labels, token extensions, TPM and verified claims of each node, ordered by identity. */
   profileInputs(filter?: NodeFilter): AsyncGenerator<inspection.NodeProfileInput, void, undefined>;
   /** Lists the bound and the retired names, ordered by identity. */
   identities(filter?: IdentityFilter): AsyncGenerator<identity.Binding, void, undefined>;
@@ -224,6 +226,8 @@ export interface Client {
   revokedOperators(): Promise<operators.ListRevokedOperatorsResponse>;
   /** Returns the settings that a new node needs beside its token. Requires the admin role. */
   nodeSettings(): Promise<tokens.GetNodeSettingsResponse>;
+  /** Returns the names that a join rule covers. Fails unless every live member has the same rules. */
+  joinRule(name: string): Promise<tokens.GetJoinRuleResponse>;
   /** Signs a limited provisioning token, which cannot be fetched again. Requires the admin role. */
   issueToken(options?: TokenOptions): Promise<tokens.IssueTokenResponse>;
   /** Lists the issued and the revoked tokens, ordered by fingerprint. Requires the admin role. */

@@ -71,7 +71,7 @@ const optionNames = {
   listEvents: ['filter', 'newestFirst'],
   nodes: ['order', 'descending'],
   allowRebind: ['forMs'],
-  issueToken: ['uses', 'validityMs', 'identities', 'requireApproval', 'ephemeralMs'],
+  issueToken: ['uses', 'validityMs', 'identities', 'requireApproval', 'ephemeralMs', 'joinRule'],
   startRollout: [
     'batchSize',
     'maxFailures',
@@ -257,6 +257,7 @@ export function connect(options: ConnectOptions = {}): Client {
       call(operators.revokeOperator, { keyHashes: [keyHashes].flat(), name }),
     revokedOperators: () => call(operators.listRevokedOperators, {}),
     nodeSettings: () => call(tokens.getNodeSettings, {}),
+    joinRule: (name) => call(tokens.getJoinRule, { name }),
     async issueToken(given = {}) {
       checkOptions('issueToken', given);
       return await call(tokens.issueToken, tokenRequest(given));

@@ -30,5 +30,6 @@ function toInput(node: NodeProfileInput): DiffInput {
     labels: node.labels,
     claimsJson: `{"extensions":${node.extensionsJson}}`,
     tpm: node.tpmEkSha256 === '' ? null : { ekSha256: node.tpmEkSha256, certified: node.tpmCertified },
+    join: node.joinRule === '' ? undefined : { rule: node.joinRule, claimsJson: node.joinClaimsJson },
   };
 }

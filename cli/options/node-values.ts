@@ -1,4 +1,4 @@
-// The flags that describe a node to the profiles: its facts, labels, token extensions and TPM.
+// The flags that describe a node to the profiles: its facts, labels, token extensions, TPM and verified claims.
 
 import type { Command } from 'commander';
 import { ProfileError, type ProfileInput, readJson } from '../../services/provisioner/offline/profiles.js';
@@ -24,6 +24,8 @@ export interface NodeOptions {
   readonly extensions?: string;
   readonly tpm?: string;
   readonly tpmCertified?: boolean;
+  readonly join?: string;
+  readonly claims?: string;
 }
 
 /** Adds the flags. If the command already has `--label` as a filter, that flag serves both purposes. */
@@ -37,6 +39,8 @@ export function addNodeOptions(command: Command): Command {
     );
   }
   return command
+    .option('--join <RULE>', 'treat the node as enrolled under this join rule')
+    .option('--claims <FILE>', "read its JWT's claims from a JSON object, or from its file")
     .option('--tpm <HASH>', 'give the node a TPM with this endorsement key')
     .option('--tpm-certified', "treat that TPM's certificate as verified");
 }
@@ -62,7 +66,11 @@ export async function readNodeValues(
     ...(await readObject(options.labels, 'the labels', terminal)),
     ...options.label,
   });
+  if (options.claims !== undefined && options.join === undefined)
+    throw new UsageError('--claims needs --join RULE');
+  const claims = await readObject(options.claims, 'the claims', terminal);
   return {
+    join: options.join === undefined ? undefined : { rule: options.join, claimsJson: JSON.stringify(claims) },
     inventory: { factsJson: JSON.stringify(facts) },
     claimsJson: JSON.stringify({ extensions }),
     tpm:

@@ -96,6 +96,7 @@ async function start(
     ca,
     recovery,
     tpm: new Tpm(config.tpm_tcti, env),
+    join: config.join_command === undefined ? undefined : { command: config.join_command, env },
     provisionerNames: config.provisioner_names,
     stateDir: config.state_dir,
     clock,

@@ -98,6 +98,8 @@ export const agentSchema = z
     state_dir: path().default('/var/lib/slipway-agent'),
     /** How tpm2-tools reaches the TPM. */
     tpm_tcti: text('a TCTI, such as device:/dev/tpmrm0').default('device:/dev/tpmrm0'),
+    /** Prints a JWT for the audience in SLIPWAY_JOIN_AUDIENCE, if a join rule of the site covers the node's name. */
+    join_command: hook,
     /** Holds JSON and YAML files that are merged into the facts. */
     facts_dir: path().optional(),
     /** Directories that a configuration may write to, besides config_dir. */

@@ -223,7 +223,7 @@ export async function createApp(
           nodes: provisioner.nodes,
           site: provisioner.site,
           deliveries: provisioner.deliveries,
-          tpmBindings: trust.tpms && stores.keyed,
+          bindings: (trust.tpms ?? trust.joinRules) === undefined ? undefined : stores.keyed,
           clock,
           log,
         }),
@@ -249,6 +249,7 @@ export async function createApp(
         webhookService(webhooks, provisioner.events, log),
         operatorService(provisioner.revocations.operators, trust.tls, config.member?.name, log),
         tokenService({
+          joinRules: config.join,
           nodeDiscovery: config.node_discovery ?? [],
           member: config.member?.name,
           issued: provisioner.issuedTokens,

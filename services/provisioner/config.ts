@@ -43,6 +43,7 @@ import {
   type MemberConfig,
   memberConfigOf,
 } from './settings/cluster.js';
+import { joinField, joinWarnings } from './settings/join.js';
 import { checkSecretsDirectory, publishingWarnings } from './settings/publishing.js';
 import { webhooksField, webhookWarnings } from './settings/webhooks.js';
 import { readDigestKeyFile } from './updates/deliveries/digest-key.js';
@@ -141,6 +142,8 @@ const fields = {
       required: flag().default(false),
     })
     .prefault({}),
+  /** The rules under which machines enrol with a JWT from their cloud or another issuer. */
+  join: joinField,
   /** The file with the key that signs server tokens, and limited tokens if it matches `jwt_verify_cert`. */
   jwt_signing_key: path().optional(),
   /** The file with the token that the organisation issued for the signing key, unless it is the organisation's key. */
@@ -239,6 +242,11 @@ export const provisionerSchema = z.object(fields).check(
   rule<Readonly<{ publish: boolean; tls: { mode: string } }>>(['publish', 'tls.mode'], ({ publish, tls }) =>
     publish && tls.mode === 'insecure'
       ? 'needs TLS, because any caller could otherwise publish profiles; set tls.mode to required'
+      : undefined,
+  ),
+  rule<Readonly<{ node_keys: NodeKeysMode; join: readonly unknown[] }>>(['join', 'node_keys'], (config) =>
+    config.join.length > 0 && config.node_keys === 'off'
+      ? 'needs node keys; set node_keys to optional or required'
       : undefined,
   ),
   oneClusterUrl,
@@ -404,6 +412,7 @@ function warningsAbout(config: ProvisionerConfig, env: ConfigSource['env']): str
     ...insecureWarnings(config),
     ...clusterWarnings(config.cluster, config.member, env),
     ...webhookWarnings(config.webhooks),
+    ...joinWarnings(config.join, env),
   ];
   for (const { name, url } of config.webhooks) {
     const proxy = proxyVariableFor(new URL(url.reveal()), env);

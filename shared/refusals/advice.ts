@@ -6,7 +6,17 @@ const approve =
   'Run "slipway agent status" on the machine, and if it shows the same node key, run "slipway identity approve NAME FINGERPRINT"';
 
 /** These reasons also end runs, with the same remedy. */
-export const tpmAdvice = {
+export const proofAdvice = {
+  JOIN_JWT_MISSING:
+    'If the machine is yours, give it a current agent with a join_command. Otherwise, investigate the machine at that address',
+  JOIN_JWT_INVALID:
+    "Make join_command request a new JWT with an expiry, for the audience in SLIPWAY_JOIN_AUDIENCE. Check the rule's issuer and keys, and the provisioner's clock. If all are correct, investigate the machine at that address",
+  JOIN_CLAIM_MISMATCH:
+    "If the machine is yours, correct its account or role, or the join rule's claims. Otherwise, investigate the machine at that address",
+  JOIN_NAME_MISMATCH:
+    "If the machine is yours, correct its host name, or the join rule's identity and names. Otherwise, investigate the machine at that address",
+  JOIN_RULE_UNKNOWN:
+    'Add the rule to join on every provisioner and restart them, or give the machine a token for another rule',
   TPM_UNAVAILABLE:
     'If the machine is yours, enable its TPM 2.0, install tpm2-tools and a current agent, and check that slipway agent status shows the TPM',
   TPM_MISMATCH:
@@ -29,6 +39,8 @@ const adviceByReason = new Map(
       "Check the node's clock, that its token or ca file has this site's CA, and that it supports TLS 1.3. The agent's log has the exact cause",
     IDENTITY_NOT_ALLOWED:
       "Correct the node's identity, or give it a token whose --identity patterns match it",
+    ISSUER_UNAVAILABLE:
+      "Check the issuer, the machine's join_command, and that the provisioner can load the rule's keys. The machine is retried automatically, and enrolled nodes are not affected",
     KEY_MISMATCH: `Approve the machine that claims the name only if it replaces the node. ${approve}`,
     KEY_REQUIRED: "Upgrade the node's agent, or set node_keys to optional",
     KEY_UNKNOWN: `If discovery has just restarted, wait a minute. Otherwise the name was forgotten, or the store was lost. An ephemeral node enrols again only with a valid token. ${approve}`,
@@ -46,7 +58,7 @@ const adviceByReason = new Map(
     TOKEN_INVALID:
       "Check the node's token with slipway token verify. jwt_verify_cert must be the signer's public key",
     TOKEN_REVOKED: 'Give the node a new token, unless it is meant to be locked out',
-    ...tpmAdvice,
+    ...proofAdvice,
   }),
 );
 

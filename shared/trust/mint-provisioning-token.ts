@@ -3,7 +3,7 @@
 import type { pinOf } from './ca-pin.js';
 import { backdatedSeconds } from './claims.js';
 import { newKsuid } from './ksuid.js';
-import { enrolmentPurpose, provisioningPurpose } from './provisioning-token.js';
+import { enrolmentPurpose, joinPurpose, provisioningPurpose } from './provisioning-token.js';
 import type { Secret } from './secret.js';
 import { type SigningKey, signToken } from './signing-key.js';
 
@@ -22,13 +22,15 @@ export interface NewProvisioningToken {
   /** Globs for the identities that may use the token; becomes `extensions.slipway_identities`. */
   readonly identities?: readonly string[];
   /** Becomes `extensions.slipway_max_uses`, and makes the token a limited one. */
-  readonly maxUses?: number;
+  readonly maxUses?: number | undefined;
   /** Becomes `extensions.slipway_require_approval`, and makes the token a limited one. */
   readonly requiresApproval?: boolean;
   /** Becomes `extensions.slipway_rebindable`. */
   readonly isRebindable?: boolean;
   /** Becomes `extensions.slipway_ephemeral_seconds`. */
   readonly ephemeralSeconds?: number | undefined;
+  /** Becomes `extensions.slipway_join`, and makes the token a join token. */
+  readonly joinRule?: string | undefined;
   /** `ou`. Default `choria`. */
   readonly organization?: string;
   readonly extensions?: Readonly<Record<string, unknown>>;
@@ -60,9 +62,7 @@ export function mintProvisioningToken(
   now: number,
 ): Promise<string> {
   const extensions = extensionsOf(token);
-  // A limit that the caller wrote into `extensions` counts too, or a released service would ignore it.
-  const isLimited = Boolean(extensions?.slipway_max_uses || extensions?.slipway_require_approval);
-  const purpose = isLimited ? enrolmentPurpose : provisioningPurpose;
+  const purpose = purposeOf(extensions);
   const claims = {
     cht: token.secret.reveal(),
     chs: token.secure ?? false,
@@ -88,15 +88,24 @@ export function mintProvisioningToken(
   return signToken(claims, key);
 }
 
+/** A limit that the caller wrote into `extensions` counts too, or a released service would ignore it. */
+function purposeOf(extensions: Readonly<Record<string, unknown>> | null): string {
+  if (extensions?.slipway_join !== undefined) return joinPurpose;
+  if (extensions?.slipway_max_uses || extensions?.slipway_require_approval) return enrolmentPurpose;
+  return provisioningPurpose;
+}
+
 /** The limits of a token for user data. */
 export interface LimitedTokenTerms {
-  readonly uses: number;
+  /** Undefined allows any number, which only a join token may. */
+  readonly uses: number | undefined;
   /** Undefined for a token that never expires. */
   readonly validitySeconds: number | undefined;
   /** Empty allows all. */
   readonly identities: readonly string[];
   readonly requiresApproval: boolean;
   readonly ephemeralSeconds: number | undefined;
+  readonly joinRule?: string | undefined;
 }
 
 /** The default validity of a limited token. */
@@ -104,7 +113,7 @@ export const defaultValiditySeconds = 86_400;
 
 /** Mints the token for user data. It has the same claims whether the command or the provisioner signs it. */
 export function mintLimitedToken(
-  { uses, validitySeconds, identities, requiresApproval, ephemeralSeconds }: LimitedTokenTerms,
+  { uses, validitySeconds, identities, requiresApproval, ephemeralSeconds, joinRule }: LimitedTokenTerms,
   site: { readonly secret: Secret; readonly pin: ReturnType<typeof pinOf>; readonly key: SigningKey },
   now: number,
 ): Promise<string> {
@@ -116,6 +125,7 @@ export function mintLimitedToken(
     maxUses: uses,
     requiresApproval,
     ephemeralSeconds,
+    joinRule,
   };
   return mintProvisioningToken(token, site.key, now);
 }
@@ -130,6 +140,7 @@ function extensionsOf({
   requiresApproval,
   isRebindable,
   ephemeralSeconds,
+  joinRule,
 }: NewProvisioningToken): Readonly<Record<string, unknown>> | null {
   const own = {
     ...(caSha256 !== undefined && { slipway_ca_sha256: caSha256 }),
@@ -139,6 +150,7 @@ function extensionsOf({
     ...(requiresApproval && { slipway_require_approval: true }),
     ...(isRebindable && { slipway_rebindable: true }),
     ...(ephemeralSeconds !== undefined && { slipway_ephemeral_seconds: ephemeralSeconds }),
+    ...(joinRule !== undefined && { slipway_join: joinRule }),
   };
   return extensions === undefined && Object.keys(own).length === 0 ? null : { ...extensions, ...own };
 }

@@ -12,6 +12,7 @@ import {
   timeClaim,
 } from './claims.js';
 import { type DecodedToken, decodeToken, signedPart, verifySignature } from './compact-token.js';
+import { joinRuleNamePattern, joinRuleNameRule } from './join.js';
 import { Secret } from './secret.js';
 import { TrustError } from './trust-error.js';
 import type { VerificationKey } from './verification-key.js';
@@ -36,6 +37,8 @@ export interface ProvisioningClaims {
   readonly isRebindable: boolean;
   /** The silence after which the site forgets a node that the token enrolled (`extensions.slipway_ephemeral_seconds`). */
   readonly ephemeralSeconds: number | undefined;
+  /** The rule whose JWT a machine must present with the token (`extensions.slipway_join`). */
+  readonly joinRule: string | undefined;
   /** The provisioning secret (`cht`), if the token has one. */
   readonly secret: Secret | undefined;
   /** `chpd`: whether the node starts in provisioning mode if its settings do not specify that. */
@@ -56,6 +59,10 @@ export interface ProvisioningClaims {
 export const provisioningPurpose = 'choria_provisioning';
 /** Purpose and subject of a limited token. Releases without node keys reject it instead of ignoring its limits. */
 export const enrolmentPurpose = 'slipway_enrolment';
+/** Purpose and subject of a join token. Releases without join rules reject it instead of enrolling any holder. */
+export const joinPurpose = 'slipway_join';
+/** The purposes of the tokens that a node can boot with. */
+export const bootPurposes: readonly string[] = [provisioningPurpose, enrolmentPurpose, joinPurpose];
 
 export const maxTokenUses = 1_000_000;
 
@@ -113,7 +120,7 @@ function readClaims(token: DecodedToken): ProvisioningClaims {
   const { claims } = token;
   // Very old tokens have no purpose, so fall back to the subject.
   const purpose = textClaim(claims, 'purpose') || textClaim(claims, 'sub');
-  if (purpose !== provisioningPurpose && purpose !== enrolmentPurpose) {
+  if (!bootPurposes.includes(purpose)) {
     throw new TrustError(
       'PURPOSE',
       `the token's purpose is ${JSON.stringify(purpose.slice(0, 50))}, not ${provisioningPurpose}`,
@@ -128,11 +135,12 @@ function readClaims(token: DecodedToken): ProvisioningClaims {
     fingerprint: createHash('sha256').update(signedPart(token).data).digest('hex'),
     id: textClaim(claims, 'jti'),
     identities: identitiesClaim(claims),
-    isLimited: purpose === enrolmentPurpose || maxUses !== undefined || requiresApproval,
+    isLimited: purpose !== provisioningPurpose || maxUses !== undefined || requiresApproval,
     maxUses,
     requiresApproval,
     isRebindable: switchClaim(claims, 'slipway_rebindable'),
     ephemeralSeconds: wholeClaim(claims, 'slipway_ephemeral_seconds', minSeconds, maxSeconds),
+    joinRule: purpose === joinPurpose ? joinRuleClaim(claims) : undefined,
     secret: secret === '' ? undefined : new Secret(secret),
     provisioningByDefault: flagClaim(claims, 'chpd'),
     caSha256: hashClaim(claims, 'slipway_ca_sha256'),
@@ -161,6 +169,15 @@ function identitiesClaim(claims: Claims): readonly string[] | undefined {
   const problem = value.map(namePatternProblem).find((each) => each !== undefined);
   if (problem !== undefined) throw invalid(`has an invalid pattern: ${problem}`);
   return value;
+}
+
+function joinRuleClaim(claims: Claims): string {
+  // Any process that can request the machine's JWT could otherwise take its name with a key of its own.
+  if (switchClaim(claims, 'slipway_rebindable'))
+    throw new TrustError('CLAIM', 'a join token cannot be rebindable');
+  const value = objectClaim(claims, 'extensions')?.get('slipway_join');
+  if (typeof value === 'string' && joinRuleNamePattern.test(value)) return value;
+  throw new TrustError('CLAIM', `the claim extensions.slipway_join must be ${joinRuleNameRule}`);
 }
 
 function wholeClaim(claims: Claims, name: string, min: number, max: number): number | undefined {

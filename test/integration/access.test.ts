@@ -141,6 +141,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${rollouts}/StopRollout`]: operators,
   [`${rollouts}/ResumeRollout`]: operators,
   [`${tokens}/GetNodeSettings`]: ['admin'],
+  [`${tokens}/GetJoinRule`]: operators,
   [`${tokens}/IssueToken`]: ['admin'],
   [`${tokens}/ListTokens`]: ['admin'],
   [`${tokens}/RevokeTokens`]: ['admin'],
@@ -156,7 +157,13 @@ interface Rpc {
 }
 
 /** A mock node without a key does not serve these. The tests in test/e2e/agent check their access. */
-const realAgentOnly = ['AgentReleaseService', 'HookOutputService', 'SiteCaService', 'TpmService'];
+const realAgentOnly = [
+  'AgentReleaseService',
+  'HookOutputService',
+  'JoinService',
+  'SiteCaService',
+  'TpmService',
+];
 
 /** Every RPC of every contract, from the descriptors that buf builds. */
 const contracts: readonly Rpc[] = (() => {

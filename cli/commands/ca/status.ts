@@ -52,7 +52,8 @@ export function defineStatus(ca: Command, terminal: Terminal): void {
 }
 
 /** The failures of a machine that the site does not admit. */
-const notAdmitted = /^(TOKEN_.*|TPM_.*|IDENTITY_NOT_ALLOWED|SECRET_MISMATCH|KEY_REQUIRED|KEY_MISMATCH)$/;
+const notAdmitted =
+  /^(TOKEN_.*|TPM_.*|JOIN_.*|IDENTITY_NOT_ALLOWED|SECRET_MISMATCH|KEY_REQUIRED|KEY_MISMATCH)$/;
 
 /** Returns true for a retired or refused machine, which will never receive a new CA. */
 export function isRejected({ state, reason, confirmedAt }: NodeRecord): boolean {

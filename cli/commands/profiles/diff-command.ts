@@ -33,7 +33,17 @@ type Sets = readonly [old: ProfileSet, next: ProfileSet];
 /** The other filters need no service. */
 const fleetFilters = filterNames.filter((name) => name !== 'match' && name !== 'exclude' && name !== 'label');
 const fleetFlags = [...fleetFilters, 'provisioner', 'context'] as const;
-const nodeFlags = ['fact', 'facts', 'labels', 'extension', 'extensions', 'tpm', 'tpmCertified'] as const;
+const nodeFlags = [
+  'fact',
+  'facts',
+  'labels',
+  'extension',
+  'extensions',
+  'tpm',
+  'tpmCertified',
+  'join',
+  'claims',
+] as const;
 
 export function defineDiff(command: Command, fileHelp: string, terminal: Terminal): void {
   command

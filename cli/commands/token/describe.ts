@@ -34,6 +34,7 @@ const times: readonly string[] = ['exp', 'nbf', 'iat', 'issexp'];
 
 const kinds: Readonly<Record<string, string>> = {
   choria_provisioning: 'provisioning token: a node boots with it',
+  slipway_join: "join token: a node enrols with it and a JWT from its rule's issuer",
   slipway_enrolment: 'limited provisioning token: a node with a node key enrols with it',
   choria_server: 'server token: authenticates a provisioned node',
   choria_client_id: 'client token: identifies a user or a delegated signer',

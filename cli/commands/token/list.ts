@@ -70,10 +70,11 @@ export function tokenLines(tokens: readonly TokenSummary[], view: View): string[
   const rows = tokens.map((token) => {
     const { issuedAt, expiresAt } = token;
     const expiry = expiresAt === undefined ? 'never' : relativeTime(expiresAt, view);
+    const used = token.uses === 0 ? '-' : `${token.usesSpent}/${token.uses}`;
     const terms =
       issuedAt === undefined
         ? ['-', '-', '-', '-']
-        : [`${token.usesSpent}/${token.uses}`, expiry, relativeTime(issuedAt, view), token.issuedBy];
+        : [used, expiry, relativeTime(issuedAt, view), token.issuedBy];
     const abbreviation = token.fingerprint.slice(0, abbreviationLength);
     return [abbreviation, stateOf(token, view), ...terms, noteOf(token)].map((cell) => printable(cell));
   });
@@ -83,7 +84,7 @@ export function tokenLines(tokens: readonly TokenSummary[], view: View): string[
 function stateOf({ revokedAt, expiresAt, uses, usesSpent }: TokenSummary, { now }: View): string {
   if (revokedAt !== undefined) return 'revoked';
   if (expiresAt !== undefined && expiresAt.getTime() <= now) return 'expired';
-  return usesSpent >= uses ? 'exhausted' : 'valid';
+  return uses > 0 && usesSpent >= uses ? 'exhausted' : 'valid';
 }
 
 function relativeTime(date: Date, { now }: View): string {
@@ -91,9 +92,10 @@ function relativeTime(date: Date, { now }: View): string {
   return offsetMs > 0 ? `in ${formatRoughSpan(offsetMs)}` : `${formatRoughSpan(-offsetMs)} ago`;
 }
 
-function noteOf({ revokedBy, requireApproval, ephemeral, identities }: TokenSummary): string {
+function noteOf({ revokedBy, joinRule, requireApproval, ephemeral, identities }: TokenSummary): string {
   return [
     ...(revokedBy === '' ? [] : [`revoked by ${revokedBy}`]),
+    ...(joinRule === '' ? [] : [`join rule ${joinRule}`]),
     ...(requireApproval ? ['needs approval'] : []),
     ...(ephemeral === undefined ? [] : [`ephemeral (${formatDuration(fromDuration(ephemeral))})`]),
     ...(identities.length === 0 ? [] : [`for ${identities.join(' ')}`]),

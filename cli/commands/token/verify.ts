@@ -6,9 +6,8 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { formatUnixTime, textClaim } from '../../../shared/trust/claims.js';
 import { decodeToken } from '../../../shared/trust/compact-token.js';
 import {
-  enrolmentPurpose,
+  bootPurposes,
   identityProblem,
-  provisioningPurpose,
   verifyProvisioningToken,
 } from '../../../shared/trust/provisioning-token.js';
 import { isRevoked } from '../../../shared/trust/revoked-tokens.js';
@@ -110,7 +109,7 @@ function endOf(expiresAt: number | undefined): string {
 function statedPurpose(text: string): Purpose {
   const { claims } = decodeToken(text);
   const purpose = textClaim(claims, 'purpose') || textClaim(claims, 'sub');
-  if (purpose === provisioningPurpose || purpose === enrolmentPurpose) return 'provisioning';
+  if (bootPurposes.some((each) => each === purpose)) return 'provisioning';
   if (purpose === 'choria_server') return 'server';
   throw new TrustError(
     'PURPOSE',

@@ -10,7 +10,11 @@ import { isWithin } from '../../../shared/model/file-rules.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { formatUnixTime } from '../../../shared/trust/claims.js';
-import { defaultValiditySeconds } from '../../../shared/trust/mint-provisioning-token.js';
+import { joinRuleNamePattern, joinRuleNameRule } from '../../../shared/trust/join.js';
+import {
+  defaultValiditySeconds,
+  type LimitedTokenTerms,
+} from '../../../shared/trust/mint-provisioning-token.js';
 import { maxTokenUses, readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
 import { CommandError, UsageError } from '../../command-error.js';
 import { addConnectionOptions } from '../../connection/options.js';
@@ -33,7 +37,8 @@ import { readSshKeys } from './ssh-keys.js';
 import { type SourceOptions, type TokenSource, withTokenSource } from './token-source.js';
 
 interface Options extends SourceOptions, PackageOptions {
-  readonly uses: number;
+  readonly join?: string;
+  readonly uses?: number;
   readonly validity?: Validity;
   readonly identity?: readonly string[];
   readonly requireApproval?: true;
@@ -63,10 +68,15 @@ Keep the output private: it contains the token.
 
 export function defineUserData(command: Command, terminal: Terminal): void {
   command
-    .option('--uses <N>', 'enrol at most N nodes', wholeNumberParser(1, maxTokenUses), 1)
+    .option('--join <RULE>', 'enrol only machines with a JWT that satisfies this join rule', parseRuleName)
+    .option(
+      '--uses <N>',
+      'enrol at most N nodes (default: 1, or any number with --join)',
+      wholeNumberParser(1, maxTokenUses),
+    )
     .option(
       '--validity <DURATION>',
-      'validity of the token, such as 30d, or "never" (default: 1d)',
+      'validity of the token, such as 30d, or "never" (default: 1d, or never with --join)',
       parseValidity,
     )
     .option('--identity <PATTERN>', 'accept only identities that match this glob (repeatable)', addPattern)
@@ -128,6 +138,11 @@ async function printUserData(options: Options, source: TokenSource, terminal: Te
   const notify = (line: string) => terminal.err(`${printable(line)}\n`);
   const expand = (path: string | undefined) => path && expandHome(path, env);
   const agent = agentSettings(source.discovery, expand(options.agentConfig), options.managed ?? false);
+  if (options.join !== undefined && agent.config.join_command === undefined)
+    throw new UsageError(
+      '--join needs the command that prints the JWT; set join_command in the file for --agent-config',
+    );
+  const terms = termsOf(options);
   const keyFiles = (options.sshAuthorizedKey ?? []).map((path) => expandHome(path, env));
   const sshKeys = [...new Set(keyFiles.flatMap(readSshKeys))];
   const agentPackages = await agentPackagesOf(options, env);
@@ -137,13 +152,7 @@ async function printUserData(options: Options, source: TokenSource, terminal: Te
   if (output !== '-') checkOutput(output, source.directory);
 
   // The provisioner lists each token that it issues, so everything that can fail comes first.
-  const token = await source.issue({
-    uses: options.uses,
-    validitySeconds: options.validity === undefined ? defaultValiditySeconds : options.validity.seconds,
-    identities: options.identity ?? [],
-    requiresApproval: options.requireApproval ?? false,
-    ephemeralSeconds: options.ephemeral,
-  });
+  const token = await source.issue(terms);
 
   const files = [
     { path: agent.config.jwt_file, content: token },
@@ -163,7 +172,7 @@ async function printUserData(options: Options, source: TokenSource, terminal: Te
 
   const { expiresAt, fingerprint } = readProvisioningToken(token);
   const expiry = expiresAt === undefined ? 'with no expiry' : `until ${formatUnixTime(expiresAt)}`;
-  notify(`The token enrols at most ${count(options.uses, 'node')} in ${source.name}, ${expiry}.`);
+  notify(`The token enrols ${describeNodes(terms)} in ${source.name}, ${expiry}.`);
   notify(`Its fingerprint is ${fingerprint}.`);
   const offered = agentPackages.flatMap(({ name }) => (name ? `${name.architecture} ${name.format}` : []));
   if (offered.length > 0)
@@ -173,10 +182,28 @@ async function printUserData(options: Options, source: TokenSource, terminal: Te
   for (const warning of agent.warnings) notify(`warning: ${warning}`);
   if (agent.config.discovery.every((address) => /^(?:127\.|\[::1\]|(?:.*\.)?localhost:)/.test(address)))
     notify(`warning: other machines cannot reach discovery at ${agent.config.discovery.join(', ')}`);
-  if (options.ephemeral !== undefined && options.validity === undefined)
+  if (options.ephemeral !== undefined && options.validity === undefined && expiresAt !== undefined)
     notify('warning: the token expires in a day, and then no machine can join or return; pass --validity');
   if (Buffer.byteLength(text) > portableBytes)
     notify('warning: the user data exceeds 16 KiB, which some clouds reject');
+}
+
+/** A join token enrols nothing by itself, so it needs no default limits. */
+function termsOf(options: Options): LimitedTokenTerms {
+  const defaults = options.join === undefined ? { uses: 1, seconds: defaultValiditySeconds } : {};
+  return {
+    uses: options.uses ?? defaults.uses,
+    validitySeconds: (options.validity ?? defaults).seconds,
+    identities: options.identity ?? [],
+    requiresApproval: options.requireApproval ?? false,
+    ephemeralSeconds: options.ephemeral,
+    joinRule: options.join,
+  };
+}
+
+function describeNodes({ uses, joinRule }: LimitedTokenTerms): string {
+  const nodes = uses === undefined ? 'any node' : `at most ${count(uses, 'node')}`;
+  return joinRule === undefined ? nodes : `${nodes} with a JWT for the rule ${joinRule}`;
 }
 
 /** @throws UsageError if the file belongs to the site; CommandError if it cannot be written */
@@ -200,6 +227,11 @@ async function writePrivately(path: string, text: string): Promise<void> {
   await writeAtomically({ path, text, isPrivate: true }, true);
   // The path may be a symbolic link, which is only now known to be safe to follow.
   chmodSync(path, 0o600);
+}
+
+function parseRuleName(text: string): string {
+  if (joinRuleNamePattern.test(text)) return text;
+  throw new InvalidArgumentError(`Expected ${joinRuleNameRule}.`);
 }
 
 function parseRetryTime(text: string): number {

@@ -14,6 +14,7 @@ import { findSite, type SiteChoice } from '../../site/find.js';
 import { siteFile } from '../../site/layout.js';
 import { readReportAddress } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
+import { coveredNames } from './join-rule.js';
 import { readSite } from './site.js';
 
 export interface SourceOptions extends SiteChoice, ConnectionOptions {
@@ -67,7 +68,8 @@ function isReadable(path: string): boolean {
 
 async function localSource(options: SourceOptions, terminal: Terminal): Promise<TokenSource> {
   const directory = siteOf(options, terminal);
-  const { secret, ca, cert } = readSite(directory, terminal.env);
+  const site = readSite(directory, terminal.env);
+  const { secret, ca, cert } = site;
   const keyFile = options.signingKey ?? siteFile(directory, sitePaths.signingKey);
   const key = await readSigningKey(keyFile, terminal);
   const pin = await readAuthorityPin(options.ca ?? ca, terminal, options.ca === undefined ? cert : undefined);
@@ -77,8 +79,11 @@ async function localSource(options: SourceOptions, terminal: Terminal): Promise<
     inputs: [options.ca ?? ca, keyFile],
     discovery: () => readReportAddress(directory),
     issue: async (terms) => {
+      const covered =
+        terms.joinRule === undefined ? [] : await coveredNames(terms.joinRule, site, options, terminal);
+      const identities = terms.identities.length > 0 ? terms.identities : covered;
       const now = Math.floor(terminal.now().getTime() / 1000);
-      const token = await mintLimitedToken(terms, { secret, pin, key }, now);
+      const token = await mintLimitedToken({ ...terms, identities }, { secret, pin, key }, now);
       assertReadable(token);
       return token;
     },
@@ -116,9 +121,17 @@ async function remoteSource(
         "found no discovery address for nodes. Set node_discovery in the provisioner's settings, or discovery in the file for --agent-config.",
       );
     },
-    issue: async ({ uses, validitySeconds, identities, requiresApproval, ephemeralSeconds }) => {
+    issue: async ({
+      uses = 0,
+      validitySeconds,
+      identities,
+      requiresApproval,
+      ephemeralSeconds,
+      joinRule = '',
+    }) => {
       const { token } = await call(client.issueToken, {
         uses,
+        joinRule,
         validity: durationOf(validitySeconds),
         neverExpires: validitySeconds === undefined,
         identities: [...identities],

@@ -21,7 +21,7 @@ const maxNodes = 1_000;
 /** Every report of a node carries its token. */
 const maxExtensionsBytes = 2_048;
 
-export interface RehearsalOptions extends Omit<NodeOptions, 'tpm' | 'tpmCertified'> {
+export interface RehearsalOptions extends Omit<NodeOptions, 'tpm' | 'tpmCertified' | 'join' | 'claims'> {
   /** A profiles file, or its directory. */
   readonly profiles: string;
   /** If it is empty, the data file's rows are the nodes. */

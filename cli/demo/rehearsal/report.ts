@@ -92,13 +92,18 @@ function coverageNotes(results: readonly NodeResult[], { profiles }: ProfileSet)
       ({ name, refuse, defer, shutdown }) => !used.has(name) && (refuse ?? defer ?? shutdown) === undefined,
     );
   const withTpm = unused.filter(({ match }) => match.tpm !== undefined);
-  const others = unused.filter(({ match }) => match.tpm === undefined);
+  const withJwt = unused.filter(({ match }) => match.join !== undefined);
+  const others = unused.filter(({ match }) => match.tpm === undefined && match.join === undefined);
   const notes: string[] = [];
   if (others.length > 0)
     notes.push(`no node matched ${listOf(others)}; use --identity, --label, --fact or --extension`);
   if (withTpm.length > 0)
     notes.push(
       `a mock node has no TPM, so none can match ${listOf(withTpm)}; use "slipway profiles render --tpm"`,
+    );
+  if (withJwt.length > 0)
+    notes.push(
+      `a mock node has no JWT, so none can match ${listOf(withJwt)}; use "slipway profiles render --join"`,
     );
   return notes;
 }

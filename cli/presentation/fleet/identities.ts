@@ -51,10 +51,11 @@ export function describeBinding(binding: Binding | undefined, view: View): strin
   return printable([binding?.nodeKey, binding && bindingNote(binding, view)].filter(Boolean).join(', '));
 }
 
-/** Returns who approved or retired the name, how its key can be replaced, and when it is forgotten. */
+/** Returns the name's join rule, who approved or retired it, how its key can be replaced, and when it is forgotten. */
 export function bindingNote(binding: Binding, view: View): string {
   const ephemeral = binding.ephemeral && `ephemeral (${formatDuration(fromDuration(binding.ephemeral))})`;
-  return [ephemeral, stateNote(binding, view)].filter(Boolean).join(', ');
+  const join = binding.joinRule && `joined by rule ${binding.joinRule}`;
+  return [join, ephemeral, stateNote(binding, view)].filter(Boolean).join(', ');
 }
 
 function stateNote({ state, retiredBy, approvedBy, rebindableUntil }: Binding, view: View): string {

@@ -3,7 +3,7 @@
 import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
 import type { Refusal, RefusalSummary } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import type { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { tpmAdvice } from '../../../shared/refusals/advice.js';
+import { proofAdvice } from '../../../shared/refusals/advice.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { colourise, type StyledText } from '../text/style.js';
@@ -27,10 +27,11 @@ const columns: readonly Column[] = [
 const lastingReasons: ReadonlySet<string> = new Set([
   'APPROVAL_REQUIRED',
   'ENROLMENT_CLOSED',
+  'ISSUER_UNAVAILABLE',
   'KEY_MISMATCH',
   'NAME_CONTESTED',
   'TOKEN_EXHAUSTED',
-  ...Object.keys(tpmAdvice),
+  ...Object.keys(proofAdvice),
 ]);
 
 /** Returns a table, then the latest message in full and the advice for each reason. */

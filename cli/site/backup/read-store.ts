@@ -99,7 +99,7 @@ function isUnserved(error: unknown): boolean {
 }
 
 /** Ignores the current context, and trusts the site's own CA, so that the store cannot come from another site. */
-function connectionTo(site: string, options: ConnectionOptions, { env }: Terminal): ConnectionOptions {
+export function connectionTo(site: string, options: ConnectionOptions, { env }: Terminal): ConnectionOptions {
   const [own, settings] = [contextOf(site), readSettings(site, 'provisioner')];
   if (settings.get('tls.mode') === 'insecure')
     return { provisioner: own.provisioner, insecure: true, ...options };

@@ -30,6 +30,7 @@ import {
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { readWithheldOutput } from '../platform/private-output.js';
 import type { Tpm } from '../tpm/tpm.js';
+import { type JoinServiceOptions, joinService } from './join-service.js';
 import { createTpmApi } from './tpm-service.js';
 
 /** The boot that serves calls. */
@@ -38,7 +39,9 @@ export interface ServedBoot {
   readonly certificate: BootCertificate;
 }
 
-export interface ListenerOptions extends Pick<ReleaseServiceOptions, 'management'> {
+export interface ListenerOptions
+  extends Pick<ReleaseServiceOptions, 'management'>,
+    Pick<JoinServiceOptions, 'join'> {
   /** Undefined if the node calls home, in which case the server receives only tunnels. */
   readonly listen: string | undefined;
   /** Returns undefined between boots and during activation. */
@@ -103,6 +106,7 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
         limits: agentLimits,
       },
       siteCaService(options.ca, log),
+      joinService({ join: options.join, ca: options.ca, currentAgent, log }),
       releaseService({ agentFor: currentAgent, management: options.management, log }),
       hookOutputService({
         agentFor: currentAgent,

@@ -1,7 +1,6 @@
 // Implements TpmService, through which the node proves that it has its TPM.
 
 import { status } from '@grpc/grpc-js';
-import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.js';
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import { messageOf } from '../../../shared/errors.js';
 import type { TpmServiceServer } from '../../../shared/gen/slipway/node/v1/tpm.js';
@@ -9,9 +8,9 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import { parseRunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { keyFingerprint } from '../../../shared/trust/node-key.js';
-import { type TpmSubject, tpmProof } from '../../../shared/trust/tpm.js';
+import { tpmProof } from '../../../shared/trust/tpm.js';
 import { type Tpm, tpmAlgorithms } from '../tpm/tpm.js';
+import { ownNameAndKey } from './own-identity.js';
 
 const maxCredentialBytes = 1_024;
 
@@ -36,17 +35,6 @@ export function createTpmApi(
       };
     }),
   };
-}
-
-/** The caller cannot choose these, so it cannot relay the proof for another machine. */
-function ownNameAndKey(agent: ServedAgent | undefined): Omit<TpmSubject, 'runId'> {
-  try {
-    const info = agent?.identify();
-    if (info?.nodeKey === undefined) throw nodeDownError();
-    return { identity: info.identity, nodeKey: keyFingerprint(info.nodeKey.publicKey) };
-  } catch (error) {
-    throw toRpcError(error);
-  }
 }
 
 function unavailable(cause: unknown): never {

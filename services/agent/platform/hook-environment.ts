@@ -7,7 +7,7 @@ import { userInfo } from 'node:os';
  * share the agent's environment. test/integration/hook-environment-contract.test.ts compares this with the schemas.
  */
 const secretSettings =
-  /^SLIPWAY_(?:PROXY|HOOKS_(?:ACTIVATE|CHECK|ROLLBACK|DEACTIVATE|UPGRADE)|SERVICES|TOKEN|CLUSTER_URL|WEBHOOKS|HELPER|UPGRADES_REPOSITORY)$/;
+  /^SLIPWAY_(?:PROXY|JOIN_COMMAND|HOOKS_(?:ACTIVATE|CHECK|ROLLBACK|DEACTIVATE|UPGRADE)|SERVICES|TOKEN|CLUSTER_URL|WEBHOOKS|HELPER|UPGRADES_REPOSITORY)$/;
 
 /** The agent sets these for some hooks. If a hook restarted the agent, the inherited values are stale. */
 const hookVariables = /^SLIPWAY_(?:RUN_(?:ID|KIND)|PROGRESS_FILE|UPGRADE_(?:REPOSITORY|VERSION))$/;

@@ -172,6 +172,7 @@ export function toWireBinding(identity: string, binding: Binding, now: number): 
   const state = retired ? 'RETIRED' : rebindableForMs(binding, now) > 0 ? 'REBINDABLE' : 'BOUND';
   return {
     ...{ identity, nodeKey, token, approvedBy },
+    joinRule: binding.join?.rule,
     state: BindingState[state],
     boundAt: optionalTimestamp(boundAt),
     rebindableUntil: rebindUntil > now ? toTimestamp(rebindUntil) : undefined,

@@ -50,7 +50,11 @@ const delivered = (input: string | undefined) => async () => [
 
 test('returns the values that profiles read, and no other claim', async () => {
   const claimsJson = '{"other":"x","extensions":{"team":"blue"}}';
-  const input = packed('{"a":1}', { claimsJson, tpm: { ekSha256: 'ab', certified: true } });
+  const input = packed('{"a":1}', {
+    claimsJson,
+    join: { rule: 'web', claimsJson: '{"sub":"x"}' },
+    tpm: { ekSha256: 'ab', certified: true },
+  });
   expect((await pagesFor(1, delivered(input))).flat()).toEqual([
     {
       identity: 'n10000',
@@ -60,6 +64,8 @@ test('returns the values that profiles read, and no other claim', async () => {
       extensionsJson: '{"team":"blue"}',
       tpmEkSha256: 'ab',
       tpmCertified: true,
+      joinRule: 'web',
+      joinClaimsJson: '{"sub":"x"}',
     },
   ]);
 });

@@ -25,8 +25,8 @@ import { nodeFilterArgument, selectionFailure } from './node-filter-argument.js'
 export interface ProfileInputSources {
   readonly nodes: Pick<NodeSelector, 'list'>;
   readonly deliveries: Pick<Deliveries, 'list'>;
-  /** If set, a node's TPM comes from its binding, because a node can be adopted with a TPM after its delivery. */
-  readonly tpmBindings?: KeyedStore | undefined;
+  /** If set, a node's TPM and claims come from its binding, because a node can be adopted after its delivery. */
+  readonly bindings?: KeyedStore | undefined;
   readonly clock: Clock;
 }
 
@@ -68,7 +68,7 @@ export async function listProfileInputs(
 }
 
 async function readInput(
-  { deliveries, tpmBindings }: ProfileInputSources,
+  { deliveries, bindings }: ProfileInputSources,
   record: NodeRecord,
 ): Promise<NodeProfileInput> {
   const { identity, labels } = record;
@@ -80,7 +80,8 @@ async function readInput(
   const input = unpackInput(delivery.input, record);
   if (input === undefined) return missing('NO_DELIVERY');
   const claims = readJson(input.claimsJson ?? '', "the token's claims");
-  const tpm = tpmBindings ? (await readBinding(tpmBindings, identity))?.tpm : input.tpm;
+  const proofs = bindings ? await readBinding(bindings, identity) : input;
+  const { tpm, join } = proofs ?? {};
   return {
     identity,
     missingReason: '',
@@ -89,5 +90,7 @@ async function readInput(
     extensionsJson: JSON.stringify((isMap(claims) && claims.extensions) || {}),
     tpmEkSha256: tpm?.ekSha256 ?? '',
     tpmCertified: tpm?.certified ?? false,
+    joinRule: join?.rule ?? '',
+    joinClaimsJson: join?.claimsJson ?? '',
   };
 }

@@ -176,6 +176,7 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
   }),
   ...declare(TokenServiceService, {
     getNodeSettings: { access: admins, route: any },
+    getJoinRule: { access: operators, limits: dialling, route: any },
     issueToken: { access: admins, limits: dialling, route: any },
     listTokens: { access: admins, limits: paged, route: any },
     revokeTokens: { access: admins, limits: dialling, route: { to: 'ALL', merge: 'REVOKE' } },

@@ -52,10 +52,14 @@ function setUp() {
   });
   const { implementation } = tokenService({
     nodeDiscovery: [],
+    joinRules: [{ name: 'web', issuer: 'x', claims: { sub: ['web'] }, names: ['i-*'], identity: 'i-1' }],
     member: undefined,
     issued,
     revocations,
-    peerSettings: { describeObstacles: async () => obstacles.members },
+    peerSettings: {
+      describeObstacles: async () => obstacles.members,
+      describeJoinObstacles: async () => obstacles.members,
+    },
     log: silentLogger(),
   });
   const call = <Name extends keyof typeof tokens>(name: Name, request: object, forwardedFor?: string) => {
@@ -85,6 +89,29 @@ function setUp() {
 }
 
 describe('IssueToken', () => {
+  test("limits a join token to its rule's names instead of a number of uses", async () => {
+    const { issue, list } = setUp();
+    expect(await issue({ joinRule: 'web' })).toMatchObject({
+      joinRule: 'web',
+      isLimited: true,
+      maxUses: undefined,
+      identities: ['i-*'],
+    });
+    expect((await list()).tokens).toMatchObject([{ joinRule: 'web', uses: 0 }]);
+    expect(await issue({ joinRule: 'web', uses: 2, identities: ['i-1'] })).toMatchObject({
+      maxUses: 2,
+      identities: ['i-1'],
+    });
+  });
+
+  test('issues no join token for a rule that this member or another lacks', async () => {
+    const { issue, listed, obstacles } = setUp();
+    await expect(issue({ joinRule: 'db' })).rejects.toMatchObject({ code: status.NOT_FOUND });
+    obstacles.members.push('members a and b differ in join.web');
+    await expect(issue({ joinRule: 'web' })).rejects.toMatchObject({ code: status.FAILED_PRECONDITION });
+    expect(await listed()).toEqual([]);
+  });
+
   test('gives one use and one day by default, and stores neither the token nor the secret', async () => {
     const { call, store, clock, events } = setUp();
     const { token } = await call('issueToken', IssueTokenRequest.create());
@@ -148,6 +175,7 @@ describe('ListTokens', () => {
     expect((await list()).tokens).toEqual([
       {
         ...terms,
+        joinRule: '',
         fingerprint: claims.fingerprint,
         issuedBy: '192.0.2.7',
         issuedAt: new Date(clock.now()),

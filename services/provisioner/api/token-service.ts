@@ -18,6 +18,7 @@ import { type CallContext, unary } from '../../../shared/grpc/server/handler.js'
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { fromDuration, optionalTimestamp, toDuration } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import { joinRuleNamePattern, joinRuleNameRule } from '../../../shared/trust/join.js';
 import { defaultValiditySeconds } from '../../../shared/trust/mint-provisioning-token.js';
 import {
   ephemeralLimits,
@@ -30,6 +31,7 @@ import type { PeerSettings } from '../cluster/peer-settings.js';
 import { CannotSignError } from '../credentials/tokens/limited-token-signer.js';
 import { storableText } from '../history/records/storable-text.js';
 import { type IssuedTokens, type ListedToken, TokensLimitError } from '../identity/tokens/issued-tokens.js';
+import type { JoinRuleSettings } from '../model/join.js';
 import type { Revocations } from '../operator/revocations.js';
 import { StoreError } from '../store/log-store.js';
 import { choices, pageSizeArgument, parseRequest } from './arguments.js';
@@ -41,9 +43,10 @@ export interface TokenServiceOptions {
   readonly nodeDiscovery: readonly string[];
   /** This provisioner's name in its cluster, if it has one. */
   readonly member: string | undefined;
+  readonly joinRules: readonly JoinRuleSettings[];
   readonly issued: IssuedTokens;
   readonly revocations: Revocations;
-  readonly peerSettings: Pick<PeerSettings, 'describeObstacles'>;
+  readonly peerSettings: Pick<PeerSettings, 'describeObstacles' | 'describeJoinObstacles'>;
   readonly log: Logger;
 }
 
@@ -59,6 +62,9 @@ function secondsArgument(min: number, max: number, range: string) {
     .optional();
 }
 
+const ruleName = z.string().regex(joinRuleNamePattern, `expected ${joinRuleNameRule}`);
+const ruleSchema = z.object({ name: ruleName });
+
 const issueSchema = z
   .object({
     uses: z.number().max(maxTokenUses, `expected at most ${maxTokenUses}`),
@@ -66,6 +72,7 @@ const issueSchema = z
     neverExpires: z.boolean(),
     identities: choices(z.string().toLowerCase(), maxIdentityPatterns),
     requireApproval: z.boolean(),
+    joinRule: z.preprocess((name) => name || undefined, ruleName.optional()),
     ephemeral: secondsArgument(
       ephemeralLimits.minSeconds,
       ephemeralLimits.maxSeconds,
@@ -102,7 +109,11 @@ export function tokenService(options: TokenServiceOptions): ServedService {
   const { nodeDiscovery, issued, log } = options;
   const implementation: TokenServiceServer = {
     getNodeSettings: unary(log, () => ({ discovery: [...nodeDiscovery] })),
-    issueToken: unary(log, (request: unknown, context) => issueToken(issued, request, context)),
+    getJoinRule: unary(log, async (request: unknown) => {
+      const { names } = await enforcedRule(options, parseRequest(ruleSchema, request).name);
+      return { names: [...names] };
+    }),
+    issueToken: unary(log, (request: unknown, context) => issueToken(options, request, context)),
     listTokens: unary(log, (request: unknown) => listTokens(issued, request)),
     revokeTokens: (call, callback) => {
       const isForwarded = (call as ServedCall).forwardedFor !== undefined;
@@ -115,21 +126,41 @@ export function tokenService(options: TokenServiceOptions): ServedService {
   return served(TokenServiceService, implementation);
 }
 
+/** @throws RpcError unless every live member has the rule, because one without it would give its names away */
+async function enforcedRule(
+  { joinRules, peerSettings }: TokenServiceOptions,
+  name: string,
+): Promise<JoinRuleSettings> {
+  const obstacles = await peerSettings.describeJoinObstacles();
+  if (obstacles.length > 0) {
+    const message = `cannot use the join rule ${name} until all members have the same rules: ${obstacles.join('; ')}`;
+    throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'SITE_NOT_READY' });
+  }
+  const rule = joinRules.find((each) => each.name === name);
+  if (rule !== undefined) return rule;
+  const known = joinRules.map((each) => each.name).join(', ') || 'none';
+  const message = `the running provisioner has no join rule ${name} (it has ${known}); a new rule needs a restart`;
+  throw new RpcError(status.NOT_FOUND, message, { reason: 'JOIN_RULE_UNKNOWN' });
+}
+
 async function issueToken(
-  issued: IssuedTokens,
+  options: TokenServiceOptions,
   request: unknown,
   context: CallContext,
 ): Promise<IssueTokenResponse> {
   const given = parseRequest(issueSchema, request);
+  const rule = given.joinRule === undefined ? undefined : await enforcedRule(options, given.joinRule);
+  const defaultUses = rule === undefined ? 1 : undefined;
   const terms = {
-    uses: given.uses || 1,
+    joinRule: rule?.name,
+    uses: given.uses || defaultUses,
     validitySeconds: given.neverExpires ? undefined : (given.validity ?? defaultValiditySeconds),
-    identities: given.identities,
+    identities: given.identities.length > 0 ? given.identities : (rule?.names ?? []),
     requiresApproval: given.requireApproval,
     ephemeralSeconds: given.ephemeral,
   };
   try {
-    const { token, listed } = await issued.issue(terms, storableText(callerOf(context), 255));
+    const { token, listed } = await options.issued.issue(terms, storableText(callerOf(context), 255));
     return { token: token.reveal(), summary: toSummary(listed) };
   } catch (error) {
     // The schema has checked the other terms.
@@ -212,6 +243,7 @@ function toSummary({ fingerprint, issued, revocation, usesSpent }: ListedToken):
     requireApproval: issued?.requiresApproval ?? false,
     ephemeral:
       issued?.ephemeralSeconds === undefined ? undefined : toDuration(issued.ephemeralSeconds * 1000),
+    joinRule: issued?.joinRule ?? '',
     revokedBy: revocation?.by ?? '',
     revokedAt: optionalTimestamp(revocation?.at),
   };

@@ -10,6 +10,8 @@ export type SettingDigests = Readonly<Record<string, string>>;
 
 /** Each webhook is a setting of its own, named with this prefix. */
 export const webhookPrefix = 'webhooks.';
+/** So is each join rule. */
+export const joinPrefix = 'join.';
 
 /**
  * The parts of the setting `profiles`: the files under this name, and each secret below it. Members that report them
@@ -59,6 +61,13 @@ export class PeerSettings {
     return this.#peers.get(instance)?.differences ?? [];
   }
 
+  /** Returns the names of this member's join rules that the other member is known to lack. */
+  missingJoinRules({ instance }: Member): string[] {
+    const { differences = [], digests = {} } = this.#peers.get(instance) ?? {};
+    const missing = differences.filter((name) => name.startsWith(joinPrefix) && !(name in digests));
+    return missing.map((name) => name.slice(joinPrefix.length));
+  }
+
   /** Returns undefined if the member has never answered. A release without GetSettings never does. */
   hasWebhook({ instance }: Member, name: string): boolean | undefined {
     const digests = this.#peers.get(instance)?.digests;
@@ -93,6 +102,11 @@ export class PeerSettings {
    */
   describeObstacles(): Promise<string[]> {
     return this.#describe(['publish'], (name) => name !== 'profiles');
+  }
+
+  /** Returns a line for each live member that is not shown to have this member's join rules. */
+  describeJoinObstacles(): Promise<string[]> {
+    return this.#describe(['publish'], (name) => name.startsWith(joinPrefix));
   }
 
   /** @param required the settings that an older release lacks */
@@ -162,7 +176,8 @@ export class PeerSettings {
 
 /** Returns the names of the settings that differ. A setting that only one release knows is not compared. */
 function differingSettings(ours: SettingDigests, theirs: SettingDigests): string[] {
-  const isCompared = (name: string) => name.startsWith(webhookPrefix) || (name in ours && name in theirs);
+  const isListItem = (name: string) => name.startsWith(webhookPrefix) || name.startsWith(joinPrefix);
+  const isCompared = (name: string) => isListItem(name) || (name in ours && name in theirs);
   const hasParts = isCompared(profileParts);
   const names = Object.keys({ ...ours, ...theirs })
     .filter((name) => isCompared(name) && ours[name] !== theirs[name] && !(hasParts && name === 'profiles'))

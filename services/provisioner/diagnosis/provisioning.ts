@@ -2,7 +2,8 @@
 
 import { refusalAdvice } from '../../../shared/refusals/advice.js';
 import { count } from '../../../shared/text.js';
-import { lastFinishedRun, type NodeRecord } from '../model/node-record.js';
+import { issuerOutageOf } from '../model/join.js';
+import { lastFinishedRun, type NodeRecord, type RecordedRun } from '../model/node-record.js';
 import { refusalReason } from '../model/outcome.js';
 import { describeLastRun } from './last-run.js';
 import { adviceFor } from './remediation.js';
@@ -54,8 +55,20 @@ export function provisioningRefused({ record }: Subject): Detected {
   return { cause: 'is refused by its profile or the helper', details: record.message, reason: record.reason };
 }
 
+export function issuerUnavailable({ record }: Subject): Detected {
+  const details = issuerOutageOf(deferredEnrolment(record)?.message);
+  return details === undefined ? undefined : { cause: 'waits for the issuer of its JWT', details };
+}
+
+/** Returns the node's last run if it was deferred at ENROL. */
+function deferredEnrolment(record: NodeRecord): RecordedRun | undefined {
+  const run = lastFinishedRun(record);
+  return isDeferred(record) && run?.lastStep === 'ENROL' ? run : undefined;
+}
+
 export function enrolmentPending({ record, site }: Subject): Detected {
-  if (!isDeferred(record) || lastFinishedRun(record)?.lastStep !== 'ENROL') return undefined;
+  const run = deferredEnrolment(record);
+  if (run === undefined || issuerOutageOf(run.message) !== undefined) return undefined;
   const { identity, message } = record;
   const applicant = site.applicants.get(identity);
   const advice =

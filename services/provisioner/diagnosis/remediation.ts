@@ -1,6 +1,6 @@
 // Defines the advice for each failure reason. Run "npm run docs" after a change, to update the manual.
 
-import { tpmAdvice } from '../../../shared/refusals/advice.js';
+import { proofAdvice } from '../../../shared/refusals/advice.js';
 import type { RecordReason } from '../model/node-record.js';
 import type { FailureReason, RefusalReason, UpgradeFailureReason } from '../model/outcome.js';
 
@@ -35,7 +35,7 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   KEY_REQUIRED: "Upgrade the node's agent, or set node_keys to optional",
   NODE_RETIRED: 'Nothing. To use the name again, run slipway identity forget NAME',
   BINDINGS_LIMIT: 'Run slipway identity forget for unused names, or increase records.max_count',
-  ...tpmAdvice,
+  ...proofAdvice,
   KEY_PROOF_INVALID:
     "Check the agent's version. If it is correct, investigate which machine responds at that address",
   KEY_CHANGED:

@@ -231,6 +231,16 @@ const table = {
     startsWithRemedy: true,
     detect: updates.updateMissed,
   },
+  ISSUER_UNAVAILABLE: {
+    severity: 'WARNING',
+    health: 'WAITING',
+    title: 'waiting for the issuer of a JWT',
+    meaning:
+      "A new machine's `join_command` fails, or the provisioner cannot load the keys of its [join rule](../guides/enrol-cloud-machines.md). Ends when its JWT is checked",
+    advice: refusalAdvice('ISSUER_UNAVAILABLE'),
+    inAnyState: true,
+    detect: provisioning.issuerUnavailable,
+  },
   ENROLMENT_PENDING: {
     severity: 'WARNING',
     health: 'WAITING',

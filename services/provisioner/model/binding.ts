@@ -2,6 +2,7 @@
 
 import type { Identity } from '../../../shared/model/identity.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
+import type { JoinFailure, JoinPolicy, VerifiedJoin } from './join.js';
 import type { Outcome } from './outcome.js';
 import type { TpmFailure, TpmPolicy, VerifiedTpm } from './tpm.js';
 
@@ -21,10 +22,12 @@ export interface Binding {
   /** That token's claims, as the helper receives them. */
   readonly claims?: string | undefined;
   readonly approvedBy?: string | undefined;
-  /** Set from an approval until the machine uses it. `replaced` is restored if the machine lacks the listed TPM. */
+  /** Set from an approval until the machine uses it. `replaced` is restored if the machine fails a proof. */
   readonly unusedApproval?: { readonly replaced?: Binding | undefined } | undefined;
   /** The TPM that the machine proved to have when it enrolled. */
   readonly tpm?: VerifiedTpm | undefined;
+  /** The rule and the claims of the JWT that the machine presented when it enrolled. */
+  readonly join?: VerifiedJoin | undefined;
   /** Set from a first enrolment until the node is sent a configuration. */
   readonly provisional?: boolean | undefined;
   /** Set if a rebindable token enrolled the node. */
@@ -59,7 +62,7 @@ export interface Machine {
 
 /** Why a machine may not use its name, whatever its token. */
 export interface KeyRefusal {
-  readonly reason: 'KEY_MISMATCH' | 'KEY_REQUIRED' | 'NODE_RETIRED' | 'TPM_UNAVAILABLE';
+  readonly reason: 'KEY_MISMATCH' | 'KEY_REQUIRED' | 'NODE_RETIRED' | 'TPM_UNAVAILABLE' | 'JOIN_JWT_MISSING';
   readonly message: string;
 }
 
@@ -71,13 +74,15 @@ export interface NamePolicy {
   readonly mode: NodeKeysMode;
   /** Undefined if attestation.tpm is not set. */
   readonly tpms?: TpmPolicy | undefined;
+  /** Undefined if the site has no join rule. */
+  readonly joinRules?: JoinPolicy | undefined;
 }
 
 /** Decides whether a machine may use its name. A binding applies in every mode. */
 export function accessOf(
   binding: Binding | undefined,
   { identity, nodeKey }: Machine,
-  { mode, tpms }: NamePolicy,
+  { mode, tpms, joinRules }: NamePolicy,
   now: number,
 ): KeyAccess | KeyRefusal {
   if (binding?.retired !== undefined)
@@ -85,6 +90,8 @@ export function accessOf(
   if (binding === undefined) {
     if (nodeKey === undefined && tpms?.covers(identity))
       return { reason: 'TPM_UNAVAILABLE', message: 'the name needs a TPM, but the agent has no node key' };
+    if (nodeKey === undefined && joinRules?.covers(identity))
+      return { reason: 'JOIN_JWT_MISSING', message: 'the name needs a JWT, but the agent has no node key' };
     if (nodeKey !== undefined || mode !== 'required') return 'UNBOUND';
     return { reason: 'KEY_REQUIRED', message: 'the node has no node key, and node_keys is required' };
   }
@@ -95,13 +102,33 @@ export function accessOf(
 }
 
 /**
- * Returns true if a machine must prove that it has the listed TPM. A node that holds its name for good never has to.
+ * Returns true if a machine must still prove its TPM or present a JWT. A node that holds its name for good never has to.
  *
  * @param binding undefined unless it has the machine's key
  */
+export function needsProof(binding: Binding | undefined, identity: Identity, policy: NamePolicy): boolean {
+  return needsTpm(binding, identity, policy) || needsJwt(binding, identity, policy);
+}
+
+/** Like {@link needsProof}, for the listed TPM alone. */
 export function needsTpm(binding: Binding | undefined, identity: Identity, { tpms }: NamePolicy): boolean {
-  if (!tpms?.covers(identity) || (binding && !binding.provisional && !binding.unusedApproval)) return false;
+  if (isSettled(binding) || !tpms?.covers(identity)) return false;
   return binding?.tpm === undefined || binding.tpm.ekSha256 !== tpms.hashOf(identity);
+}
+
+/** Like {@link needsProof}, for the JWT alone. */
+export function needsJwt(
+  binding: Binding | undefined,
+  identity: Identity,
+  { joinRules }: NamePolicy,
+): boolean {
+  if (isSettled(binding) || !joinRules?.covers(identity)) return false;
+  return binding?.join === undefined || !joinRules.accepts(identity, binding.join);
+}
+
+/** Returns true if the machine holds its name for good. */
+export function isSettled(binding: Binding | undefined): boolean {
+  return binding !== undefined && !binding.provisional && !binding.unusedApproval;
 }
 
 export function keyMismatch({ identity, nodeKey }: Machine): KeyRefusal {
@@ -127,14 +154,16 @@ export interface Applicant extends Machine {
   readonly address: string;
   /** The result of its attestation, if it was asked for one. */
   readonly attestation?: VerifiedTpm | TpmFailure;
+  /** The result of its JWT, if it was asked for one. */
+  readonly join?: VerifiedJoin | JoinFailure;
 }
 
 /** The outcome of a run whose node may not, or not yet, use its name. */
 export type Rejection = Extract<Outcome, { kind: 'FAILED' | 'DEFERRED' }>;
 
-export const tpmListChanged: Rejection = {
+export const proofOutdated: Rejection = {
   kind: 'DEFERRED',
   by: 'ENROLMENT',
-  message: "the name's row in attestation.tpm changed during the run",
+  message: "the name's join rule or its row in attestation.tpm changed during the run",
   retryAfterMs: 1_000,
 };

@@ -7,6 +7,7 @@ import type { Secret } from '../../../shared/trust/secret.js';
 import type { ServerPermissions } from '../../../shared/trust/server-token.js';
 import type { CertificateRequest } from './certificate-request.js';
 import type { Inventory } from './inventory.js';
+import type { VerifiedJoin } from './join.js';
 import type { NodeCsr, NodeDescription, NodeKey } from './node-agent.js';
 import type { HelperFailureReason } from './outcome.js';
 import type { VerifiedTpm } from './tpm.js';
@@ -26,6 +27,8 @@ export interface HelperInput extends NodeSupport {
   readonly nodeKey?: string | null | undefined;
   /** The TPM in the node's binding, or null if it has none. Absent if attestation.tpm is not set. */
   readonly tpm?: VerifiedTpm | null | undefined;
+  /** The verified JWT in the node's binding, if it enrolled with one. */
+  readonly join?: VerifiedJoin | undefined;
   /** The node's last confirmation, at `at` in Unix milliseconds, and whether an operator asked for its return. */
   readonly previous?:
     | { readonly at: number; readonly runId: string; readonly requested: boolean }

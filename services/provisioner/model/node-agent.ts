@@ -184,6 +184,8 @@ export interface NodeAgent {
   ): Promise<DownloadProgress | undefined>;
   /** Returns the output that a managed node has withheld, which may contain secrets. */
   getHookOutput?(caller: Caller, limits: CallLimits): Promise<string>;
+  /** Returns a JWT from the node's issuer, not yet validated. Absent if the client cannot request one. */
+  getJoinJwt?(siteCas: readonly string[], limits: CallLimits): Promise<Secret>;
   /** Absent if the client cannot reach a TPM. */
   readonly tpm?: NodeTpm;
   /** Closes the connection. */

@@ -18,6 +18,7 @@ import type { Comparison, Fingerprint } from '../model/fingerprint.js';
 import type { Helper, HelperReply } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
+import type { VerifiedJoin } from '../model/join.js';
 import type { CertificateKeys, NodeAgent, NodeCsr, NodeDescription, NodeKey } from '../model/node-agent.js';
 import type { NodeRecord } from '../model/node-record.js';
 import type { Outcome } from '../model/outcome.js';
@@ -173,6 +174,7 @@ export interface RunContext extends RunDependencies {
   credentials?: IssuedCredentials | undefined;
   /** From the node's binding. */
   tpm?: VerifiedTpm | undefined;
+  join?: VerifiedJoin | undefined;
   /** From PrepareCertificates. */
   certificateKeys?: CertificateKeys;
   /** Issued once per pass through the steps. */

@@ -3,8 +3,10 @@
 import { createHash, createHmac } from 'node:crypto';
 import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import type { RevocationList } from '../../../shared/trust/revoked-tokens.js';
-import { profileParts, type SettingDigests, webhookPrefix } from '../cluster/peer-settings.js';
+import { joinPrefix, profileParts, type SettingDigests, webhookPrefix } from '../cluster/peer-settings.js';
 import type { ProvisionerConfig } from '../config.js';
+import { flattenConditions } from '../model/claim-conditions.js';
+import type { JoinRuleSettings } from '../model/join.js';
 import { readHeaders } from '../monitoring/webhooks/headers.js';
 import { readKeys } from '../monitoring/webhooks/signing.js';
 import { type CaSources, caSettings } from '../updates/loaded-cas.js';
@@ -72,6 +74,7 @@ export async function digestSettings(
     ...Object.entries(secretDigests).map(([name, value]) => [profileParts + name, value] as const),
     ['digest_key_file', config.digestKey?.reveal()],
     ['attestation', trust.tpms?.fingerprints],
+    ...config.join.map((rule) => [joinPrefix + rule.name, comparedTerms(rule)] as const),
     ...Object.entries(await caSettings(trust)),
     // The URL may be that of a local Vault agent.
     ['certificates.vault', vault.url && [vault.namespace, vault.mount, vault.role]],
@@ -89,6 +92,14 @@ export async function digestSettings(
   ];
   const digest = (entry: unknown) => createHmac('sha256', key).update(JSON.stringify(entry)).digest('base64');
   return Object.fromEntries(values.map((entry) => [entry[0], digest(entry)]));
+}
+
+/** The source of the keys is left out, because it may depend on the machine. */
+function comparedTerms({ issuer, claims, names, identity }: JoinRuleSettings): unknown {
+  const conditions = flattenConditions(claims).map(({ path, values }) =>
+    JSON.stringify([path, values.toSorted()]),
+  );
+  return [issuer, conditions.sort(), names.toSorted(), identity];
 }
 
 /** Returns the settings on which a node's assessment depends, as JSON data. */

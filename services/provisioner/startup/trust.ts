@@ -9,6 +9,7 @@ import { parseHostPort } from '../../../shared/net/addresses.js';
 import { type Logger, silentLogger } from '../../../shared/telemetry/logger.js';
 import { openStatementFile, type StatementFile } from '../../../shared/tls/ca-statement-file.js';
 import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
+import { keysOf } from '../../../shared/trust/ca-statement.js';
 import { type RevocationList, RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
@@ -22,6 +23,7 @@ import { defaultDenyPatterns, parseDenyList } from '../credentials/csr/deny-list
 import { isSameKeyText, SigningFiles } from '../credentials/tokens/signing.js';
 import { TokenFile } from '../credentials/tokens/token-file.js';
 import { TpmList } from '../identity/attestation/tpm-list.js';
+import { JoinRules } from '../identity/join/join-rules.js';
 import type { CredentialName } from '../monitoring/metrics/metrics.js';
 import type { StaleFile } from '../monitoring/status/credentials.js';
 import { checkSecretFiles } from '../monitoring/webhooks/secret-files.js';
@@ -46,6 +48,8 @@ export interface Trust {
   readonly caStatements?: StatementFile | undefined;
   /** Undefined if attestation.tpm is not set. */
   readonly tpms?: TpmList | undefined;
+  /** Undefined if the site has no join rule. */
+  readonly joinRules?: JoinRules | undefined;
   /** Returns the files in which a withdrawal may not have taken effect, because they are invalid. */
   readonly staleFiles: () => readonly StaleFile[];
   /** Stops watching the files. */
@@ -98,6 +102,10 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
     }),
   );
   const tpms = await collectProblems(problems, TpmList.open(config.attestation, options));
+  const caKeysOf = memoizeLast((pem: string) => keysOf(parseCertificates(pem).filter(({ ca }) => ca)));
+  // A node that accepts this provisioner trusts a CA of its chain, also during a rotation.
+  const siteCas = () => caKeysOf(tls?.files.current.chainToRootPem ?? '');
+  const joinRules = await collectProblems(problems, JoinRules.open(config.join, { ...options, siteCas }));
   if (problems.length > 0) {
     tpms?.close();
     tls?.files.close();
@@ -128,6 +136,7 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
     signing,
     caStatements,
     tpms,
+    joinRules,
     staleFiles: () =>
       Object.entries({ token_file: tokenFile, revoked_tokens: revoked })
         .flatMap(([name, watched]) =>

@@ -4,6 +4,7 @@
 /** Maps a capability to the reason why the mock node lacks it. */
 type Exceptions = Readonly<Record<string, string>>;
 
+const noIssuer = 'A JWT needs an issuer that knows the machine';
 const noTpm = 'An attestation needs a real or emulated TPM';
 const noHooks = 'A mock node runs no commands; the fault activate:fail stands in for a failing hook';
 const noProcess = 'A mock node has no service manager, package or cloud-init';
@@ -12,6 +13,7 @@ const anyPath = "A mock node allows every path, and keeps the files in the node'
 export const missingFeatures: Exceptions = {};
 
 export const missingRpcs: Exceptions = {
+  '/slipway.node.v1.JoinService/GetJoinJwt': noIssuer,
   '/slipway.node.v1.TpmService/GetTpmKeys': noTpm,
   '/slipway.node.v1.TpmService/ActivateCredential': noTpm,
 };
@@ -45,6 +47,7 @@ export const flagOfSetting: Readonly<Record<string, string>> = {
 export const missingSettings: Exceptions = {
   provisioner_names: "A mock node accepts only the provisioner's default role",
   proxy: 'A mock node connects to discovery directly',
+  join_command: noIssuer,
   tpm_tcti: noTpm,
   allowed_paths: anyPath,
   hooks: noHooks,

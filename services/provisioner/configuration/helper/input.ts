@@ -21,12 +21,17 @@ export function encodeInput(input: HelperInput, traceparent?: string, { dryRun =
   if (input.nodeKey !== undefined) members.push(member('node_key', JSON.stringify(input.nodeKey)));
   if (dryRun) members.push(member('dry_run', 'true'));
   if (input.tpm !== undefined) members.push(member('tpm', JSON.stringify(tpmFields(input.tpm))));
+  if (input.join !== undefined) members.push(member('join', encodeJoin(input.join)));
   if (traceparent !== undefined) members.push(member('traceparent', JSON.stringify(traceparent)));
   return `{${members.join(',')}}\n`;
 }
 
 function encodePrevious({ at, runId, requested }: NonNullable<HelperInput['previous']>): string {
   return JSON.stringify({ confirmed_at: new Date(at).toISOString(), run_id: runId, requested });
+}
+
+function encodeJoin({ rule, claimsJson }: NonNullable<HelperInput['join']>): string {
+  return `{${member('rule', JSON.stringify(rule))},${member('claims', claimsJson)}}`;
 }
 
 function encodeCsr({ csrPem, publicKeyPem, sslDir, dnsNames }: NodeCsr): string {

@@ -127,6 +127,9 @@ export class ProfileHelper implements Helper, HelperDryRunner {
       tpm: isMap(input.tpm)
         ? { ekSha256: String(input.tpm.ek_sha256), certified: input.tpm.certified === true }
         : null,
+      join: isMap(input.join)
+        ? { rule: String(input.join.rule), claimsJson: JSON.stringify(input.join.claims ?? {}) }
+        : undefined,
       labels: this.#options.labelsOf(identity),
     };
   }

@@ -3,6 +3,7 @@
 import { isMap } from '../../../../shared/config/freeze.js';
 import { matchesNamePattern } from '../../../../shared/model/name-pattern.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
+import { claimAt, flattenConditions, lookUp } from '../../model/claim-conditions.js';
 import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.js';
 import type { Inventory } from '../../model/inventory.js';
 import { ProfileError, type ProfileReply } from '../../model/profile.js';
@@ -55,7 +56,7 @@ export class Source {
 }
 
 /** The part of a helper's input that profiles read, and the node's labels. */
-export interface ProfileInput extends Pick<HelperInput, 'identity' | 'claimsJson' | 'tpm'> {
+export interface ProfileInput extends Pick<HelperInput, 'identity' | 'claimsJson' | 'tpm' | 'join'> {
   readonly inventory: Pick<Inventory, 'factsJson'>;
   readonly labels: Readonly<Record<string, string>>;
 }
@@ -105,6 +106,7 @@ export function evaluateProfiles(
   const shared = {
     lookups: reads?.lookups,
     table: set.data,
+    claims: profile.settings.match.join === undefined ? undefined : variables.join?.claims,
     vars,
     secrets: new Map(listed.map((each) => [each, valueFor(set.secrets.get(each), input.identity)])),
   };
@@ -195,7 +197,7 @@ export function buildReply(
 
 function variablesOf(
   { data }: ProfileSet,
-  { identity, labels, inventory, claimsJson, tpm }: ProfileInput,
+  { identity, labels, inventory, claimsJson, tpm, join }: ProfileInput,
 ): Variables {
   const claims = readJson(claimsJson ?? '', "the token's claims");
   const extensions = (isMap(claims) && claims.extensions) || {};
@@ -205,6 +207,7 @@ function variablesOf(
     data: rowOf(data, identity),
     extensions,
     tpm: tpmFields(tpm) ?? undefined,
+    join: join && { rule: join.rule, claims: readJson(join.claimsJson, "the JWT's claims") },
     labels,
     // Facts can be large, and a node that goes to the helper may not need them.
     get facts() {
@@ -232,10 +235,19 @@ export function readJson(text: string, description: string): unknown {
 
 function matches(match: Match, variables: Variables): boolean {
   if (match.identity !== undefined && !matchesAny(match.identity, variables.identity)) return false;
+  if (!matchesJoin(match, variables)) return false;
   return (['data', 'extensions', 'tpm', 'labels', 'facts'] as const).every((group) =>
     Object.entries(match[group] ?? {}).every(([key, globs = []]) =>
       matchesAny(globs, lookUp(variables[group], group === 'data' ? columnName(key) : key)),
     ),
+  );
+}
+
+function matchesJoin({ join: rules, claims = {} }: Match, { join }: Variables): boolean {
+  if (rules === undefined) return true;
+  if (join === undefined || !rules.includes(join.rule)) return false;
+  return flattenConditions(claims).every(({ path, values }) =>
+    matchesAny(values, claimAt(join.claims, path)),
   );
 }
 
@@ -250,12 +262,4 @@ function matchesAny(globs: readonly string[], value: unknown): boolean {
     const text = String(item);
     return text.length <= maxMatchedLength && globs.some((glob) => matchesNamePattern(glob, text));
   });
-}
-
-/** Finds a key such as `os.name`, either as it is or in nested maps. */
-function lookUp(value: unknown, key: string): unknown {
-  if (!isMap(value)) return undefined;
-  if (Object.hasOwn(value, key)) return value[key];
-  const [first = '', ...rest] = key.split('.');
-  return Object.hasOwn(value, first) ? lookUp(value[first], rest.join('.')) : undefined;
 }

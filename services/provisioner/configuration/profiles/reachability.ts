@@ -1,6 +1,7 @@
 // Finds profiles that no node can reach, because earlier profiles match all of their nodes.
 
 import { coversNamePattern } from '../../../../shared/model/name-pattern.js';
+import { flattenConditions } from '../../model/claim-conditions.js';
 import { columnName } from './data-table.js';
 import type { ProfileSet } from './profile-set.js';
 import type { Match } from './schema.js';
@@ -68,11 +69,14 @@ export function shadowingProfiles({ profiles, data }: ProfileSet): string[][] {
   });
 }
 
-function conditionsOf({ identity = ['*'], ...groups }: Match): Conditions {
+function conditionsOf({ identity = ['*'], join, claims = {}, ...groups }: Match): Conditions {
   const conditions = new Map<string, Glob[]>();
   for (const [group, values] of Object.entries(groups))
     for (const [key, globs = []] of Object.entries(values ?? {}))
       conditions.set(`${group}.${group === 'data' ? columnName(key) : key}`, globs.map(toGlob));
+  if (join !== undefined) conditions.set('join', join.map(toGlob));
+  for (const { path, values } of flattenConditions(claims))
+    conditions.set(`claims.${path.join('.')}`, values.map(toGlob));
   conditions.set('identity', identity.map(toGlob));
   // A node with a row has some text in every column.
   return groups.data ? conditions.set('row', [toGlob('*')]) : conditions;

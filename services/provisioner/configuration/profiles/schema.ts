@@ -4,6 +4,8 @@
 import { z } from 'zod';
 import { suggestion } from '../../../../shared/config/nearest.js';
 import { namePatternProblem } from '../../../../shared/model/name-pattern.js';
+import { joinRuleNamePattern, joinRuleNameRule } from '../../../../shared/trust/join.js';
+import type { ClaimConditions } from '../../model/claim-conditions.js';
 import { columnTypes } from './column-types.js';
 
 /** Editors apply YAML's usual types, so the JSON Schema has to accept them. */
@@ -47,6 +49,11 @@ const identityGlob = z.string().superRefine((pattern, context) => {
 const isFilled = (value: object) => Object.keys(value).length > 0;
 const conditions = z.record(z.string(), oneOrMore(glob)).refine(isFilled, 'has no condition').optional();
 
+const claimConditions: z.ZodType<ClaimConditions> = z
+  .record(z.string(), z.union([oneOrMore(glob), z.lazy(() => claimConditions)]))
+  .refine(isFilled, 'has no condition')
+  .meta({ id: 'claims' });
+
 const match = map({
   identity: oneOrMore(identityGlob).optional().describe('Globs for the name of the node.'),
   data: conditions.describe("Globs for columns of the node's row in the data file."),
@@ -55,9 +62,20 @@ const match = map({
     .refine(isFilled, 'has no condition')
     .optional()
     .describe('Globs for the TPM that the node enrolled with. A node without one never matches.'),
+  join: oneOrMore(z.string().regex(joinRuleNamePattern, `expected ${joinRuleNameRule}`))
+    .optional()
+    .describe('The join rule under which the node enrolled. A node without a JWT never matches.'),
+  claims: claimConditions
+    .optional()
+    .describe("Globs for the verified claims of the node's JWT, nested like the claims."),
   labels: conditions.describe('Globs for labels. A node can report any label.'),
   facts: conditions.describe('Globs for facts, such as os.codename. A node can report any fact.'),
-}).refine(isFilled, 'has no condition; write identity: "*" to match every node');
+})
+  .refine(isFilled, 'has no condition; write identity: "*" to match every node')
+  .refine(
+    ({ join, claims }) => join !== undefined || claims === undefined,
+    'has claims, but any issuer can use the same ones; also name the rule, as in join: NAME',
+  );
 
 const contentFields = {
   content: text.optional().describe('The content, as a Liquid template.'),

@@ -12,9 +12,20 @@ import type { Use } from './liquid/values.js';
 import type { ProfileSettings } from './schema.js';
 import { type Locate, located, Template } from './template.js';
 
-const variableNames = ['identity', 'data', 'extensions', 'tpm', 'labels', 'facts', 'rows', 'vars', 'secrets'];
+const variableNames = [
+  'identity',
+  'data',
+  'extensions',
+  'tpm',
+  'labels',
+  'facts',
+  'rows',
+  'vars',
+  'secrets',
+  'claims',
+];
 /** Profiles that were written for an earlier release cannot read these. */
-const newerVariables = ['rows', 'vars', 'secrets'];
+const newerVariables = ['rows', 'vars', 'secrets', 'claims'];
 /** Converting the rows for templates blocks the event loop. */
 export const maxCellsInRows = 1_000_000;
 const maxWarnings = 1_000;
@@ -107,7 +118,7 @@ export class TemplateLoader {
 
   #whyUndefined(
     { name, key, isOptional }: Reference,
-    { name: profile, vars = {}, secrets = [] }: ProfileSettings,
+    { name: profile, match, vars = {}, secrets = [] }: ProfileSettings,
   ): string | undefined {
     const table = this.#table;
     if (name === 'rows') {
@@ -117,6 +128,8 @@ export class TemplateLoader {
         ? `the data file has ${cells} cells; the limit for rows is ${maxCellsInRows}`
         : undefined;
     }
+    if (name === 'claims' && match.join === undefined)
+      return `the profile ${profile} names no join rule under match`;
     if (name === 'secrets' && secrets.length === 0) return `the profile ${profile} lists no secrets`;
     if (key === undefined) return undefined;
     if (name === 'secrets' && !secrets.includes(key)) {

@@ -23,6 +23,8 @@ export interface Variables {
   readonly extensions: unknown;
   /** Undefined if the node did not enrol with a TPM. */
   readonly tpm?: unknown;
+  /** Undefined if the node did not enrol with a JWT. */
+  readonly join?: { readonly rule: string; readonly claims: unknown } | undefined;
   readonly labels: Readonly<Record<string, string>>;
   readonly facts: unknown;
 }
@@ -31,6 +33,8 @@ export interface Variables {
 export interface SharedValues {
   readonly table: DataTable | undefined;
   readonly vars: object | undefined;
+  /** The node's verified claims, if the profile names their rule. */
+  readonly claims?: unknown;
   /** A secret without a value is masked. */
   readonly secrets: ReadonlyMap<string, SecretValue | undefined>;
   /** Receives the lookups in `rows` on which the result depends, also if the template fails. */
@@ -100,7 +104,7 @@ export class Template {
   #evaluate(
     parsed: ParsedTemplate,
     variables: Variables,
-    { table, vars, secrets, lookups }: SharedValues,
+    { table, vars, claims, secrets, lookups }: SharedValues,
     budget: RenderBudget,
   ): string {
     const { identity, extensions, tpm, labels, data } = variables;
@@ -110,6 +114,7 @@ export class Template {
       identity,
       extensions,
       tpm,
+      claims,
       labels: this.#hidesLabels ? undefined : labels,
       // The first use of the facts parses them, which can take longer than the rendering.
       facts: this.reads('facts') ? variables.facts : undefined,
@@ -131,7 +136,7 @@ export class Template {
       );
     } finally {
       for (const chain of rows?.usedChains ?? [])
-        lookups?.add(encodeLookup(use, this.#withoutSecrets(chain, [identity, data, vars, labels])));
+        lookups?.add(encodeLookup(use, this.#withoutSecrets(chain, [identity, data, vars, labels, claims])));
     }
   }
 

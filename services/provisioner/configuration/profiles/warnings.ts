@@ -18,17 +18,21 @@ export interface SiteFeatures {
   readonly sshCa: boolean;
   readonly nodeKeys?: boolean;
   readonly vault?: boolean;
+  /** The names of the join rules. */
+  readonly joinRules?: readonly string[];
 }
 
 export function siteFeatures(config: {
   readonly features: Omit<SiteFeatures, 'nodeCa' | 'sshCa'>;
   readonly certificates: CertificateSettings;
   readonly node_keys: NodeKeysMode;
+  readonly join: readonly { readonly name: string }[];
 }): SiteFeatures {
   const { ca_cert, vault, ssh_ca_key } = config.certificates;
   return {
     ...config.features,
     nodeKeys: config.node_keys !== 'off',
+    joinRules: config.join.map(({ name }) => name),
     nodeCa: (ca_cert ?? vault.url) !== undefined,
     vault: vault.url !== undefined,
     sshCa: ssh_ca_key !== undefined,
@@ -79,8 +83,8 @@ function isSelectedWithinDomain(match: Match): boolean {
   return hosts !== undefined && isSelectedByNode({ ...match, identity: hosts });
 }
 
-function isVouchedFor({ data, extensions, tpm }: Match): boolean {
-  return (data ?? extensions ?? tpm) !== undefined;
+function isVouchedFor({ data, extensions, tpm, join }: Match): boolean {
+  return (data ?? extensions ?? tpm ?? join) !== undefined;
 }
 
 function warningsOf(
@@ -98,6 +102,7 @@ function warningsOf(
       parseIdentity(name) === name &&
       (match.identity?.some((glob) => matchesNamePattern(glob, name)) ?? true),
   );
+  const unknownRule = match.join?.find((name) => features?.joinRules?.includes(name) === false);
   const lacks = (feature: keyof SiteFeatures, key: keyof ProfileSettings) =>
     features?.[feature] === false &&
     settings[key] !== undefined &&
@@ -122,6 +127,8 @@ function warningsOf(
     features?.jwt === false &&
       match.extensions !== undefined &&
       'never matches, because extensions need features.jwt',
+    unknownRule !== undefined &&
+      `matches the join rule ${unknownRule}, which the provisioner's settings do not have`,
     features?.nodeCa === false &&
       certificate !== undefined &&
       configures &&

@@ -23,7 +23,7 @@ import type { Verdict } from '../fleet.js';
 export interface ReportsOptions {
   readonly confirmations: Pick<Confirmations, 'handleReport' | 'cancel'>;
   readonly recordOf: RecordOf;
-  /** Returns undefined also if the machine has yet to prove its TPM. */
+  /** Returns undefined also if the machine has yet to prove its TPM or present a JWT. */
   readonly bindingOf: (identity: Identity) => Binding | undefined;
   /** Looks up a run in the event log. Resolves to undefined if the log lacks it or cannot be read. */
   readonly findLoggedRun: (identity: Identity, runId: RunId) => Promise<RecordedRun | undefined>;

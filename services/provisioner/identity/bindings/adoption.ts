@@ -6,15 +6,15 @@ import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { type Identity, newRunId } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
-import { needsTpm, tpmListChanged } from '../../model/binding.js';
-import type { Dial, NodeAgent } from '../../model/node-agent.js';
+import { needsProof } from '../../model/binding.js';
+import type { Dial, NodeAgent, NodeDescription } from '../../model/node-agent.js';
 import type { NodeEvent, SightedNode } from '../../model/node-event.js';
 import type { RecordOf } from '../../model/node-record.js';
-import { attestationTimeoutMs } from '../../model/tpm.js';
 import type { Fences } from '../../run/fences.js';
 import { NodeTasks, type TaskFailure } from '../../run/retry/node-tasks.js';
 import { Session } from '../../run/session.js';
 import type { Bindings } from './bindings.js';
+import { enrolDirectly } from './direct-enrolment.js';
 import type { Enroller } from './enroller.js';
 
 export interface AdoptionOptions {
@@ -62,8 +62,8 @@ export class Adoption {
     const isDue =
       binding === undefined
         ? enroller.mode !== 'off' && isConfirmed
-        : enrolled !== true || needsTpm(binding, identity, enroller) || lacksToken;
-    // A running node has now used its approval, so it needs no TPM if its name is listed later.
+        : enrolled !== true || needsProof(binding, identity, enroller) || lacksToken;
+    // A running node has now used its approval, so it needs no proof if its name is listed or covered later.
     if (!isDue && binding?.unusedApproval) void enroller.settle(event.node);
     // A backup that was taken during the node's first run has a provisional binding.
     else if (!isDue && binding?.provisional && isConfirmed) void enroller.settle(event.node);
@@ -107,7 +107,7 @@ export class Adoption {
 
   async #enrol(
     agent: NodeAgent,
-    { identity, nodeKey, address }: SightedNode,
+    { identity, nodeKey, address, enrolled }: SightedNode,
     signal: AbortSignal,
   ): Promise<TaskFailure | undefined> {
     const { enroller, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
@@ -121,21 +121,20 @@ export class Adoption {
       return { why: 'the machine that answered is not the one that reported', isTransient: false };
     const session = new Session(newRunId(), fences.next(), tokens());
     const limits = { timeoutMs: rpcTimeoutMs, signal };
-    const { jwt } = await session.withEachSecret(() => agent.getJwt(session.caller(found), limits));
-    signal.throwIfAborted();
-    let result = await enroller.enrol({ identity, nodeKey, address }, jwt, true);
-    if (result.kind === 'ATTESTATION_DUE') {
-      const subject = { identity, nodeKey, runId: session.runId };
-      const attestation = await enroller.attest(agent, subject, { timeoutMs: attestationTimeoutMs, signal });
-      signal.throwIfAborted();
-      result = await enroller.enrol({ identity, nodeKey, address, attestation }, jwt, true);
-    }
-    if (result.kind === 'ATTESTATION_DUE') result = tpmListChanged;
-    if (result.kind !== 'BOUND')
-      return {
-        why: result.message,
-        isTransient: result.kind === 'DEFERRED' && result.retryAfterMs !== undefined,
-      };
+    // A pending enrolment ends the node's check-ins, which must start new attempts after a long outage of the issuer.
+    const keepsCheckingIn = enrolled && enroller.joinRules?.covers(identity);
+    const callee: NodeDescription = keepsCheckingIn ? { ...found, enrolment: 'bound' } : found;
+    const { jwt: token } = await session.withEachSecret(() => agent.getJwt(session.caller(callee), limits));
+    const node = { identity, nodeKey, address };
+    const failure = await enrolDirectly(enroller, {
+      agent,
+      node,
+      token,
+      staysConfigured: true,
+      runId: session.runId,
+      signal,
+    });
+    if (failure !== undefined) return failure;
     // Any call tells the node that it is enrolled.
     await agent.getRunStatus(session.caller({ ...found, enrolment: 'bound' }), limits);
     return undefined;

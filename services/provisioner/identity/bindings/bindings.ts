@@ -44,6 +44,7 @@ export const bindingSchema = z.looseObject({
   changedAt: z.number(),
   nodeKey: z.string().optional(),
   claims: z.string().optional(),
+  join: z.looseObject({ rule: z.string(), claimsJson: z.string() }).optional(),
   rebindUntil: z.number().optional(),
   ephemeralMs: z.number().optional(),
   retired: z.object({ at: z.number(), by: z.string() }).optional(),

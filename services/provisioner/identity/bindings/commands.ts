@@ -72,7 +72,7 @@ export class BindingCommands {
           ? current.unusedApproval.replaced
           : current;
       const approved = { nodeKey, boundAt: clock.now(), approvedBy: by, provisional: undefined };
-      // This undoes an approval that was never used, so the node needs no TPM.
+      // This undoes an approval that was never used, so the node needs no proof.
       if (replaced?.nodeKey === nodeKey) return { ...replaced, ...approved };
       // A replacement inherits the node's claims, but not those of a machine that was never configured.
       const claims = current?.provisional ? undefined : current?.claims;

@@ -87,10 +87,11 @@ export class Gate {
       : 'the name belongs to a confirmed node that has no binding, and this may be another machine';
   }
 
-  /** Reserves a listed name so that the newcomer's TPM can be checked, unless an unbound, confirmed node has it. */
+  /** Reserves a name so that the newcomer's TPM or JWT can be checked, unless an unbound, confirmed node has it. */
   #reserveForNewcomer({ node: { identity }, newcomerKey: nodeKey }: Conflict): void {
-    const { tpms, reservations } = this.#options;
-    if (nodeKey === undefined || tpms?.hashOf(identity) === undefined) return;
+    const { tpms, joinRules, reservations } = this.#options;
+    const isProvable = tpms?.hashOf(identity) !== undefined || joinRules?.covers(identity);
+    if (nodeKey === undefined || !isProvable) return;
     const access = this.#accessOf({ identity, nodeKey });
     if (access === 'UNBOUND' ? this.#isExpected(identity) : typeof access === 'string')
       reservations.reserve(identity, nodeKey);

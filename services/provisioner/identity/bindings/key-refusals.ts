@@ -6,6 +6,7 @@ import { parseHostPort } from '../../../../shared/net/addresses.js';
 import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import type { Machine } from '../../model/binding.js';
+import { joinReasons } from '../../model/join.js';
 import { tpmReasons } from '../../model/tpm.js';
 import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
 import type { Bindings } from './bindings.js';
@@ -41,6 +42,8 @@ const reasons = [
   'NAME_CONTESTED',
   'NODE_RETIRED',
   'TOKEN_EXHAUSTED',
+  'ISSUER_UNAVAILABLE',
+  ...joinReasons,
   ...tpmReasons,
 ] as const;
 

@@ -24,6 +24,7 @@ import { pruneUses } from './token-uses.js';
 export interface NodeKeysOptions {
   readonly mode: NodeKeysMode;
   readonly tpms?: EnrollerOptions['tpms'];
+  readonly joinRules?: EnrollerOptions['joinRules'];
   readonly store: KeyedStore;
   readonly maxCount: number;
   /** Set in a cluster. */
@@ -44,6 +45,7 @@ const pruneIntervalMs = 3_600_000;
 export class NodeKeys {
   readonly mode: NodeKeysMode;
   readonly tpms: EnrollerOptions['tpms'];
+  readonly joinRules: EnrollerOptions['joinRules'];
   readonly bindings: Bindings;
   readonly reservations: Reservations;
   readonly publisher: BindingPublisher;
@@ -75,6 +77,7 @@ export class NodeKeys {
     this.#options = options;
     this.mode = mode;
     this.tpms = options.tpms;
+    this.joinRules = options.joinRules;
     this.bindings = bindings;
     this.reservations = reservations;
     this.enrolmentSwitch = enrolmentSwitch;

@@ -1,5 +1,5 @@
 // Reprovisions a configured node that reports after its ephemeral name was forgotten. It then enrols like a new machine,
-// so its token, the TPM list and the profiles or the helper all decide again.
+// so its token, its proofs and the profiles or the helper all decide again.
 
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { newRunId } from '../../../../shared/model/identity.js';
@@ -11,11 +11,11 @@ import { checkToken, type TokenTrust } from '../../run/token-check.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { AdoptionOptions } from './adoption.js';
 import type { Bindings } from './bindings.js';
+import { enrolDirectly } from './direct-enrolment.js';
 import type { KeyRefusals } from './key-refusals.js';
 import { hasUse } from './token-uses.js';
 
-export interface ReadmissionOptions
-  extends Omit<AdoptionOptions, 'bindings' | 'enroller' | 'isPaused' | 'log'> {
+export interface ReadmissionOptions extends Omit<AdoptionOptions, 'bindings' | 'isPaused' | 'log'> {
   readonly bindings: Pick<Bindings, 'get' | 'holds' | 'isFull'>;
   readonly store: KeyedStore;
   readonly trust: TokenTrust;
@@ -65,11 +65,13 @@ export class Readmission {
     this.#tasks.cancelAll();
   }
 
-  #isForgotten({ identity }: SightedNode): boolean {
+  #isForgotten({ identity, nodeKey }: SightedNode): boolean {
     const { bindings, recordOf, isEnrolling } = this.#options;
-    return (
-      isEnrolling() && bindings.get(identity) === undefined && recordOf(identity)?.confirmed === undefined
-    );
+    if (!isEnrolling() || recordOf(identity)?.confirmed !== undefined) return false;
+    const binding = bindings.get(identity);
+    if (binding === undefined) return true;
+    // A node with a JWT is bound before it is reprovisioned, and an attempt can end between the two.
+    return binding.provisional === true && binding.join !== undefined && binding.nodeKey === nodeKey;
   }
 
   async #reprovision(
@@ -77,7 +79,8 @@ export class Readmission {
     node: SightedNode,
     signal: AbortSignal,
   ): Promise<TaskFailure | undefined> {
-    const { bindings, store, trust, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
+    const { bindings, enroller, store, trust, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } =
+      this.#options;
     const found = await agent.identify({ timeoutMs: identifyTimeoutMs, signal });
     if (found.provisioning) return undefined;
     const { nodeKey } = found;
@@ -94,6 +97,20 @@ export class Readmission {
     if (claims.requiresApproval) return { why: 'its token requires approval', isTransient: false };
     if (bindings.isFull || !(await hasUse(store, claims, { ...node, nodeKey })))
       return { why: 'its token has no use left, or records.max_count is reached', isTransient: false };
+    if (claims.joinRule !== undefined || enroller.joinRules?.covers(node.identity)) {
+      // The binding stores the JWT's result, so an issuer that fails from here on cannot leave the node unconfigured.
+      const applicant = { identity: node.identity, nodeKey, address: node.address };
+      const enrolment = {
+        agent,
+        node: applicant,
+        token: jwt,
+        staysConfigured: false,
+        runId: session.runId,
+        signal,
+      };
+      const failure = await enrolDirectly(enroller, enrolment);
+      if (failure !== undefined) return failure;
+    }
     // An operator may have approved or retired the name meanwhile.
     if (this.#isForgotten(node)) await agent.reprovision(session.caller(found), limits);
     return undefined;

@@ -1,5 +1,5 @@
-// Reserves a listed name at discovery for a machine that competes for it, so that its TPM can be checked. Otherwise a
-// machine with another TPM could keep the name's lease.
+// Reserves a name at discovery for a machine that competes for it, so that its TPM or JWT can be checked. Otherwise a
+// machine without that proof could keep the name's lease.
 
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';

@@ -15,10 +15,11 @@ export const issuedTokenSchema = z.object({
   by: z.string(),
   at: z.number(),
   expiresAt: z.number().optional(),
-  uses: z.number(),
+  uses: z.number().optional(),
   identities: z.array(z.string()),
   requiresApproval: z.boolean(),
   ephemeralSeconds: z.number().optional(),
+  joinRule: z.string().optional(),
 });
 
 type IssuedToken = z.infer<typeof issuedTokenSchema>;
@@ -96,6 +97,7 @@ export class IssuedTokens {
       identities: [...terms.identities],
       requiresApproval: terms.requiresApproval,
       ephemeralSeconds: terms.ephemeralSeconds,
+      joinRule: terms.joinRule,
     };
     await store.put(space, fingerprint, issued, { ifVersion: null });
     events.publish({ type: 'TOKEN_ISSUED', by, fingerprint });

@@ -41,7 +41,18 @@ test.each([
   [
     'MEMBERS_DIFFER',
     'WARNING',
-    { membership: membership('ACTIVE'), peerSettings: { differences: () => ['tls.ca'] } },
+    {
+      membership: membership('ACTIVE'),
+      peerSettings: { differences: () => ['tls.ca'], missingJoinRules: () => [] },
+    },
+  ],
+  [
+    'JOIN_RULE_MISSING',
+    'CRITICAL',
+    {
+      membership: membership('ACTIVE'),
+      peerSettings: { differences: () => [], missingJoinRules: () => ['web'] },
+    },
   ],
   [
     'WEBHOOK_FAILING',

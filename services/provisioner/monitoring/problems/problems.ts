@@ -23,7 +23,7 @@ import type { SizeLimit } from './size-limits.js';
 export interface PolledSources {
   readonly expiries?: { readonly validities: readonly Validity[]; readonly invalid: readonly StaleFile[] };
   readonly storeProbe?: { readonly error: string | undefined };
-  readonly peerSettings?: Pick<PeerSettings, 'differences'>;
+  readonly peerSettings?: Pick<PeerSettings, 'differences' | 'missingJoinRules'>;
   readonly sizes?: readonly SizeLimit[];
   readonly webhooks?: Pick<Webhooks, 'all'>;
   readonly rollouts?: readonly {
@@ -86,6 +86,7 @@ export function findProblems(sources: ProblemSources, now: number): FoundProblem
     ...provisioningProblems(sources),
     ...secretProblems(sources),
     ...peerProblems(sources),
+    ...joinProblems(sources),
     ...sizeProblems(sources),
   ];
   return all.filter(
@@ -253,6 +254,15 @@ function peerProblems({ sightings, membership, peerSettings, webhooks }: Problem
       return problem('WEBHOOK_FAILING', name, isFailing && `webhook ${name} fails`);
     }),
   ];
+}
+
+function joinProblems({ membership, peerSettings }: ProblemSources): FoundProblem[] {
+  return (membership?.view.members ?? []).flatMap((member) => {
+    const rules = peerSettings?.missingJoinRules(member) ?? [];
+    if (rules.length === 0) return [];
+    const message = `member ${member.name} lacks ${count(rules.length, 'join rule')} (${rules.join(', ')}), so it gives the covered names to machines without a JWT`;
+    return problem('JOIN_RULE_MISSING', member.name, message);
+  });
 }
 
 /** The message has no exact count, so that the status of a cluster can merge the members' problems. */

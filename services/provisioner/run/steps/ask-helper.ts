@@ -59,7 +59,17 @@ export async function askHelper(run: RunContext, profilesOnly = false): Promise<
 }
 
 /** Returns the helper's input for the run's node. */
-export function inputOf({ task, node, csr, key, inventory, token, tpm, bindings }: RunContext): HelperInput {
+export function inputOf({
+  task,
+  node,
+  csr,
+  key,
+  inventory,
+  token,
+  tpm,
+  join,
+  bindings,
+}: RunContext): HelperInput {
   return {
     identity: task.node.identity,
     csr,
@@ -68,6 +78,7 @@ export function inputOf({ task, node, csr, key, inventory, token, tpm, bindings 
     claimsJson: token?.claimsJson,
     ...(bindings !== undefined && bindings.mode !== 'off' && { nodeKey: node?.nodeKey ?? null }),
     ...(bindings?.tpms && { tpm: tpm ?? null }),
+    ...(join && { join }),
     previous: task.previous,
     ...supportOf(required(node, 'the node')),
   };

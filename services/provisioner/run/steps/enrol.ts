@@ -1,8 +1,9 @@
 // ENROL step: binds the name to the node's key, or checks the existing binding. For a node with a key, it takes the
 // place of the token check in GET_JWT.
 
-import { type Rejection, tpmListChanged } from '../../model/binding.js';
+import { type Applicant, proofOutdated, type Rejection } from '../../model/binding.js';
 import type { StepName } from '../../model/event.js';
+import { isProofDue, maxProofs } from '../../model/run-bindings.js';
 import { attestationTimeoutMs } from '../../model/tpm.js';
 import { callNode } from '../retry/retry-loop.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
@@ -17,24 +18,32 @@ export async function enrol(run: RunContext, maxAttempts: number): Promise<StepR
   const startedAt = run.clock.monotonic();
   const { identity, nodeKey } = required(run.node, 'the node');
   const token = required(run.token, 'the token');
-  const applicant = { identity, nodeKey: required(nodeKey, 'the node key'), address: run.task.node.address };
+  let applicant: Applicant = {
+    identity,
+    nodeKey: required(nodeKey, 'the node key'),
+    address: run.task.node.address,
+  };
   const bindings = required(run.bindings, 'the bindings');
   let result = await bindings.enrol(applicant, token.jwt);
-  if (result.kind === 'ATTESTATION_DUE') {
-    const attested = await callNode(run, {
+  for (let proofs = 0; proofs < maxProofs && isProofDue(result); proofs++) {
+    const due = result;
+    const proved = await callNode(run, {
       step: 'ENROL',
       maxAttempts,
       timeoutMs: attestationTimeoutMs,
       fenced: false,
-      attempt: (limits) => bindings.attest(run.agent, { ...applicant, runId: run.session.runId }, limits),
+      attempt: (limits) =>
+        bindings.prove(due, { agent: run.agent, applicant, runId: run.session.runId }, limits),
     });
-    if (attested.kind !== 'REPLY') return attested;
-    result = await bindings.enrol({ ...applicant, attestation: attested.value }, token.jwt);
+    if (proved.kind !== 'REPLY') return proved;
+    applicant = proved.value;
+    result = await bindings.enrol(applicant, token.jwt);
   }
-  if (result.kind === 'ATTESTATION_DUE') result = tpmListChanged;
+  if (isProofDue(result)) result = proofOutdated;
   if (result.kind !== 'BOUND') return reject(run, 'ENROL', result, run.clock.monotonic() - startedAt);
   run.token = { ...token, claimsJson: result.claimsJson };
   run.tpm = result.tpm;
+  run.join = result.join;
   return { kind: 'COMPLETED', tries: 1 };
 }
 

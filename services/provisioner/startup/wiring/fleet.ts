@@ -9,7 +9,7 @@ import { OperatorPause } from '../../fleet/pause.js';
 import { leftFleet } from '../../history/records/changes.js';
 import { markReturns } from '../../history/records/mark-returns.js';
 import type { Readmission } from '../../identity/bindings/readmission.js';
-import { needsTpm } from '../../model/binding.js';
+import { needsProof } from '../../model/binding.js';
 import { partitionOf } from '../../model/partition.js';
 import { isOwnRunId } from '../../model/run-id.js';
 import { createIncumbentCheck } from '../../run/probe.js';
@@ -65,7 +65,7 @@ export function createIntake(
     recordOf: records.get,
     bindingOf: (identity) => {
       const binding = nodeKeys.bindings.get(identity);
-      return needsTpm(binding, identity, nodeKeys) ? undefined : binding;
+      return needsProof(binding, identity, nodeKeys) ? undefined : binding;
     },
     findLoggedRun: (identity, runId) => recordedEvents.findRun(identity, runId),
     isOwnRun: (identity, runId) => isOwnRunId(recordedEvents.position().logId, identity, runId),

@@ -77,6 +77,7 @@ export function createBindingWork(
   const calls = {
     ...timeouts,
     bindings,
+    enroller,
     recordOf: records.get,
     dial,
     tokens: trust.tokens,
@@ -84,7 +85,7 @@ export function createBindingWork(
     clock,
     random,
   };
-  const adoption = new Adoption({ ...calls, enroller, isPaused, log });
+  const adoption = new Adoption({ ...calls, isPaused, log });
   const readmission = new Readmission({
     ...calls,
     store: keyedStore,

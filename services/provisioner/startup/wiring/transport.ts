@@ -49,6 +49,7 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
   const nodeKeys = new NodeKeys({
     mode: config.node_keys,
     tpms: trust.tpms,
+    joinRules: trust.joinRules,
     store: base.keyedStore,
     maxCount: config.records.max_count,
     membership: base.membership,
@@ -104,7 +105,8 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
     observer: meters,
     onAddressRefused: (identity, ip, message) => refusals.addressRefused(identity, ip, message),
   };
-  const guard = { mode: nodeKeys.mode, tpms: nodeKeys.tpms, bindings: nodeKeys.bindings, clock };
+  const { mode, tpms, joinRules, bindings } = nodeKeys;
+  const guard = { mode, tpms, joinRules, bindings, clock };
   const connect = overrides.dial ?? createDialer(dialing);
   const contact = overrides.firstContact ?? createFirstContact(dialing);
   const dial: Dial = (node) => guarded(connect(node), guard);

@@ -12,6 +12,7 @@ import {
   GetHookOutputResponse,
   HookOutputServiceService,
 } from '../../../../shared/gen/slipway/node/v1/hook_output.js';
+import { GetJoinJwtResponse, JoinServiceService } from '../../../../shared/gen/slipway/node/v1/join.js';
 import {
   ConfigureResponse,
   GenerateCsrRequest,
@@ -42,6 +43,7 @@ import { RpcError } from '../../../../shared/grpc/errors.js';
 import { writeNodeMetadata } from '../../../../shared/grpc/node-metadata.js';
 import { toDuration } from '../../../../shared/grpc/time.js';
 import type { DownloadProgress } from '../../../../shared/model/agent-upgrade.js';
+import { Secret } from '../../../../shared/trust/secret.js';
 import type { Configuration } from '../../model/configuration.js';
 import type { Inventory } from '../../model/inventory.js';
 import {
@@ -82,6 +84,7 @@ import {
 export type NodeRpc =
   | 'Identify'
   | 'GetJwt'
+  | 'GetJoinJwt'
   | 'GetTpmKeys'
   | 'ActivateCredential'
   | 'GenerateEd25519Key'
@@ -173,6 +176,12 @@ export class NodeClient implements NodeAgent {
   getJwt(caller: Caller, limits: CallLimits): Promise<NodeToken> {
     const read = (reply: Buffer) => toNodeToken(GetJwtResponse.decode(reply), caller.enrolment !== undefined);
     return this.#call({ rpc: 'GetJwt', method: service.getJwt, request: {}, caller, read }, limits);
+  }
+
+  getJoinJwt(siteCas: readonly string[], limits: CallLimits): Promise<Secret> {
+    const request = { siteCas: [...siteCas] };
+    const read = (reply: Buffer) => new Secret(GetJoinJwtResponse.decode(reply).jwt);
+    return this.#call({ rpc: 'GetJoinJwt', method: JoinServiceService.getJoinJwt, request, read }, limits);
   }
 
   generateKey(caller: Caller, nonce: Uint8Array, limits: CallLimits): Promise<NodeKey> {

@@ -36,6 +36,7 @@ const schema = z.object({
   claimsJson: text.optional(),
   nodeKey: text.nullish(),
   tpm: z.object({ ekSha256: text, certified: z.boolean() }).nullish(),
+  join: z.object({ rule: text, claimsJson: text }).optional(),
   nodeSupportsFiles: z.boolean().exactOptional(),
   nodeSupportsDirectories: z.boolean().optional(),
   nodeSupportsCertificates: z.boolean().optional(),

@@ -104,7 +104,13 @@ export class Basis {
       [record.installation, record.confirmed?.runId, record.updatedBy, record.lastDelivered],
       [run?.runId, run?.outcome, update?.runId, update?.state, renewal?.runId, renewal?.state],
       [lastFailedUpdate(record)?.runId, currentFallback(record)?.runId],
-      [binding?.nodeKey, binding?.tpm?.ekSha256, binding?.tpm?.certified],
+      [
+        binding?.nodeKey,
+        binding?.tpm?.ekSha256,
+        binding?.tpm?.certified,
+        binding?.join?.rule,
+        binding?.join?.claimsJson,
+      ],
       certificates.map(({ names }) => names.some((name) => hostCoveredBy(name, this.site.serviceHosts))),
     ]);
   }

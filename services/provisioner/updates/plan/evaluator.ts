@@ -22,6 +22,7 @@ import {
   withoutSecret,
 } from '../../model/fingerprint.js';
 import type { HelperInput, HelperReply } from '../../model/helper.js';
+import type { JoinPolicy } from '../../model/join.js';
 import type { Assessment } from '../../model/node-record.js';
 import { installedRun, type NodeRecord } from '../../model/node-record.js';
 import { ProfileError } from '../../model/profile.js';
@@ -53,6 +54,7 @@ export interface EvaluatorOptions {
   readonly trust: {
     readonly enrolment: Pick<Enrolment, 'serverJwtValidityMs' | 'certificateGuard' | 'issuer'>;
     readonly tpms?: TpmPolicy | undefined;
+    readonly joinRules?: JoinPolicy | undefined;
   };
   readonly keyedStore: KeyedStore;
   readonly deliveries: Pick<StoredDeliveries, 'list' | 'digest' | 'isEnabled'>;
@@ -132,13 +134,15 @@ export class Evaluator {
     const { input: packed, factsDigest } = match.installed ?? all.at(-1) ?? {};
     const stored = packed === undefined ? undefined : unpackInput(packed, record);
     if (stored === undefined) return whyIncomparable(match, record) ?? unknown('NO_DELIVERY');
-    // A configured node can be adopted with a TPM after its delivery.
-    const tpm = trust.tpms && ((await readBinding(keyedStore, record.identity))?.tpm ?? null);
+    // A configured node can be adopted with another TPM or JWT after its delivery.
+    const usesProofs = (trust.tpms ?? trust.joinRules ?? stored.join) !== undefined;
+    const binding = usesProofs ? await readBinding(keyedStore, record.identity) : undefined;
+    const tpm = trust.tpms && (binding?.tpm ?? null);
     const {
       fingerprint = noContent,
       digests,
       ...verdict
-    } = await this.#evaluate(record, match, { ...stored, tpm }, evaluation);
+    } = await this.#evaluate(record, match, { ...stored, tpm, join: binding?.join }, evaluation);
     const input = inputDigest(factsDigest ?? stored.inventory.factsJson, record.labels);
     const supersedes = supersededUpdate(record, all, { ...verdict, fingerprint }, digests);
     return { ...verdict, fingerprint: { ...fingerprint, input }, supersedes };

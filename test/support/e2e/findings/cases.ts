@@ -4,6 +4,8 @@ import { randomBytes } from 'node:crypto';
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import type { FindingCode } from '../../../../services/provisioner/diagnosis/rules.js';
+import { JwtEndpoint, outage } from '../../issuers/jwt-endpoint.js';
+import { LocalIssuer } from '../../issuers/local.js';
 import { eventually } from '../node-keys/program.js';
 import { afterTrial } from '../packaged-agent.js';
 import { motd, type Scene, type SceneNode } from './scene.js';
@@ -32,6 +34,8 @@ const minute = 60_000;
 const brokenTemplate = motd('{{ facts.missing }}');
 const shortLived = { certificate: { directory: 'tls', lifetime: '1h' } };
 const renamed = { certificate: { ...shortLived.certificate, names: ['new.example.net'] } };
+const issuer = new LocalIssuer();
+let jwtEndpoint: JwtEndpoint;
 
 async function outdate(node: SceneNode, settings = {}): Promise<void> {
   await node.provision({}, settings);
@@ -189,6 +193,20 @@ export const cases: readonly FindingCase[] = [
       await node.boot({ jwt_file: await site.token(node.identity, ['--require-approval']) });
     },
     commands: ['identity approve'],
+  },
+  {
+    code: 'ISSUER_UNAVAILABLE',
+    ends: 'when the issuer returns',
+    isExclusive: true,
+    cause: async (node, { site }) => {
+      await site.restartProvisioner({ join: [issuer.rule(site.path('keys.json'), node.identity)] });
+      await node.setProfile();
+      jwtEndpoint = await JwtEndpoint.start(outage);
+      await node.boot({ join_command: jwtEndpoint.command });
+    },
+    repair: ({ identity }) => {
+      jwtEndpoint.mint = (audience) => issuer.mint(identity, audience);
+    },
   },
   {
     code: 'PROVISIONING_DEFERRED',

@@ -79,17 +79,7 @@ export class Scene {
     const { site } = this;
     const archive = join(temporaryDirectory(), 'site.tar.gz');
     await site.run('backup', archive, '--site', site.directory);
-    return async (machine) => {
-      const disk = join(temporaryDirectory(), 'disk');
-      await site.provisioner.end('SIGTERM');
-      await site.discovery.end('SIGTERM');
-      renameSync(machine.path(), disk);
-      await site.run('restore', archive, site.directory, '--force');
-      rmSync(machine.path(), { recursive: true, force: true });
-      renameSync(disk, machine.path());
-      await site.startDiscovery();
-      await site.startProvisioner();
-    };
+    return (machine) => site.restore(archive, [machine]);
   }
 
   async close(keep: boolean): Promise<void> {

@@ -7,6 +7,7 @@ import { parse, stringify } from 'yaml';
 import { freePorts } from '../../../../cli/demo/launch/ports.js';
 import { type Client, connect, type EventOf, type EventType } from '../../../../client/index.js';
 import { type SlipwayResult, slipway } from '../../fakes/fake-terminal.js';
+import { temporaryDirectory } from '../../temporary-directory.js';
 import { type CreateApp, eventually, Program } from './program.js';
 
 export type Settings = Readonly<Record<string, unknown>>;
@@ -125,6 +126,22 @@ export class KeySite {
   async restartProvisioner(settings: Settings = {}): Promise<void> {
     await this.provisioner.end('SIGTERM');
     await this.startProvisioner(settings);
+  }
+
+  /** Restores the running site, without the disks and settings of stopped machines, which are in its directory. */
+  async restore(archive: string, machines: readonly { readonly disk: string }[]): Promise<void> {
+    const aside = temporaryDirectory();
+    const kept = machines.flatMap(({ disk }) => [disk, `${disk}.yaml`]);
+    await this.provisioner.end('SIGTERM');
+    await this.discovery.end('SIGTERM');
+    for (const name of kept) fs.renameSync(this.path(name), join(aside, name));
+    await this.run('restore', archive, this.directory, '--force');
+    for (const name of kept) {
+      fs.rmSync(this.path(name), { recursive: true, force: true });
+      fs.renameSync(join(aside, name), this.path(name));
+    }
+    await this.startDiscovery();
+    await this.startProvisioner();
   }
 
   /** Runs a command as the operator. */

@@ -79,7 +79,11 @@ export interface Binding {
   /** For RETIRED: the operator who retired it. */
   retiredBy: string;
   /** The silence after which the name is forgotten. Set only if an ephemeral token enrolled it. */
-  ephemeral?: Duration | undefined;
+  ephemeral?:
+    | Duration
+    | undefined;
+  /** The join rule under which the node enrolled. Set only if it presented a JWT. */
+  joinRule?: string | undefined;
 }
 
 /** The site's use of node keys. */
@@ -225,6 +229,7 @@ function createBaseBinding(): Binding {
     retiredAt: undefined,
     retiredBy: "",
     ephemeral: undefined,
+    joinRule: undefined,
   };
 }
 
@@ -259,6 +264,9 @@ export const Binding: MessageFns<Binding> = {
     }
     if (message.ephemeral !== undefined) {
       Duration.encode(message.ephemeral, writer.uint32(82).fork()).join();
+    }
+    if (message.joinRule !== undefined) {
+      writer.uint32(90).string(message.joinRule);
     }
     return writer;
   },
@@ -356,6 +364,14 @@ export const Binding: MessageFns<Binding> = {
             message.ephemeral = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.joinRule = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -385,6 +401,7 @@ export const Binding: MessageFns<Binding> = {
     message.ephemeral = (object.ephemeral !== undefined && object.ephemeral !== null)
       ? Duration.fromPartial(object.ephemeral)
       : undefined;
+    message.joinRule = object.joinRule ?? undefined;
     return message;
   },
 };

@@ -134,6 +134,10 @@ export interface NodeProfileInput {
   tpmEkSha256: string;
   /** True if that TPM's certificate was verified. */
   tpmCertified: boolean;
+  /** The join rule under which the node enrolled. Empty if it presented no JWT. */
+  joinRule: string;
+  /** The verified claims of that JWT, as JSON text. */
+  joinClaimsJson: string;
 }
 
 export interface NodeProfileInput_LabelsEntry {
@@ -819,6 +823,8 @@ function createBaseNodeProfileInput(): NodeProfileInput {
     extensionsJson: "",
     tpmEkSha256: "",
     tpmCertified: false,
+    joinRule: "",
+    joinClaimsJson: "",
   };
 }
 
@@ -844,6 +850,12 @@ export const NodeProfileInput: MessageFns<NodeProfileInput> = {
     }
     if (message.tpmCertified !== undefined && message.tpmCertified !== false) {
       writer.uint32(56).bool(message.tpmCertified);
+    }
+    if (message.joinRule !== undefined && message.joinRule !== "") {
+      writer.uint32(66).string(message.joinRule);
+    }
+    if (message.joinClaimsJson !== undefined && message.joinClaimsJson !== "") {
+      writer.uint32(74).string(message.joinClaimsJson);
     }
     return writer;
   },
@@ -920,6 +932,22 @@ export const NodeProfileInput: MessageFns<NodeProfileInput> = {
             message.tpmCertified = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.joinRule = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.joinClaimsJson = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -952,6 +980,8 @@ export const NodeProfileInput: MessageFns<NodeProfileInput> = {
     message.extensionsJson = object.extensionsJson ?? "";
     message.tpmEkSha256 = object.tpmEkSha256 ?? "";
     message.tpmCertified = object.tpmCertified ?? false;
+    message.joinRule = object.joinRule ?? "";
+    message.joinClaimsJson = object.joinClaimsJson ?? "";
     return message;
   },
 };

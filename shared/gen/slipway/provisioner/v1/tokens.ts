@@ -34,9 +34,21 @@ export interface GetNodeSettingsResponse {
   discovery: string[];
 }
 
+/** The request for GetJoinRule. */
+export interface GetJoinRuleRequest {
+  /** The rule's name. */
+  name: string;
+}
+
+/** The result of GetJoinRule. */
+export interface GetJoinRuleResponse {
+  /** Globs for the names that the rule covers. */
+  names: string[];
+}
+
 /** The request for IssueToken. */
 export interface IssueTokenRequest {
-  /** How many nodes the token may enrol, at most 1,000,000. 0 means 1. */
+  /** How many nodes the token may enrol, at most 1,000,000. 0 means 1 or, with join_rule, any number. */
   uses: number;
   /** From one second to 300 years, rounded down to seconds. The default is one day. */
   validity:
@@ -49,7 +61,14 @@ export interface IssueTokenRequest {
   /** True if each new node waits for an operator's approval. */
   requireApproval: boolean;
   /** If set, the site forgets the token's nodes after this much silence. From one minute to 365 days. */
-  ephemeral: Duration | undefined;
+  ephemeral:
+    | Duration
+    | undefined;
+  /**
+   * If set, the token enrols only machines with a JWT that satisfies this rule, and identities defaults to the rule's
+   * names. The call can then also fail like GetJoinRule.
+   */
+  joinRule: string;
 }
 
 /** The result of IssueToken. */
@@ -92,7 +111,7 @@ export interface TokenSummary {
   expiresAt:
     | Date
     | undefined;
-  /** How many nodes it may enrol. */
+  /** How many nodes it may enrol. 0 for a join token without that limit. */
   uses: number;
   /** How many of the uses are spent. */
   usesSpent: number;
@@ -107,7 +126,11 @@ export interface TokenSummary {
   /** The name of the admin who revoked it. */
   revokedBy: string;
   /** Set if RevokeTokens has revoked it. An entry in the revoked_tokens file does not set it. */
-  revokedAt: Date | undefined;
+  revokedAt:
+    | Date
+    | undefined;
+  /** As in IssueTokenRequest. */
+  joinRule: string;
 }
 
 /** The request for RevokeTokens. */
@@ -225,6 +248,116 @@ export const GetNodeSettingsResponse: MessageFns<GetNodeSettingsResponse> = {
   },
 };
 
+function createBaseGetJoinRuleRequest(): GetJoinRuleRequest {
+  return { name: "" };
+}
+
+export const GetJoinRuleRequest: MessageFns<GetJoinRuleRequest> = {
+  encode(message: GetJoinRuleRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== undefined && message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetJoinRuleRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetJoinRuleRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetJoinRuleRequest>): GetJoinRuleRequest {
+    return GetJoinRuleRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetJoinRuleRequest>): GetJoinRuleRequest {
+    const message = createBaseGetJoinRuleRequest();
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseGetJoinRuleResponse(): GetJoinRuleResponse {
+  return { names: [] };
+}
+
+export const GetJoinRuleResponse: MessageFns<GetJoinRuleResponse> = {
+  encode(message: GetJoinRuleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.names ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetJoinRuleResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetJoinRuleResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.names.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetJoinRuleResponse>): GetJoinRuleResponse {
+    return GetJoinRuleResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetJoinRuleResponse>): GetJoinRuleResponse {
+    const message = createBaseGetJoinRuleResponse();
+    message.names = object.names?.map((e) => e) || [];
+    return message;
+  },
+};
+
 function createBaseIssueTokenRequest(): IssueTokenRequest {
   return {
     uses: 0,
@@ -233,6 +366,7 @@ function createBaseIssueTokenRequest(): IssueTokenRequest {
     identities: [],
     requireApproval: false,
     ephemeral: undefined,
+    joinRule: "",
   };
 }
 
@@ -255,6 +389,9 @@ export const IssueTokenRequest: MessageFns<IssueTokenRequest> = {
     }
     if (message.ephemeral !== undefined) {
       Duration.encode(message.ephemeral, writer.uint32(50).fork()).join();
+    }
+    if (message.joinRule !== undefined && message.joinRule !== "") {
+      writer.uint32(58).string(message.joinRule);
     }
     return writer;
   },
@@ -320,6 +457,14 @@ export const IssueTokenRequest: MessageFns<IssueTokenRequest> = {
             message.ephemeral = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.joinRule = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -347,6 +492,7 @@ export const IssueTokenRequest: MessageFns<IssueTokenRequest> = {
     message.ephemeral = (object.ephemeral !== undefined && object.ephemeral !== null)
       ? Duration.fromPartial(object.ephemeral)
       : undefined;
+    message.joinRule = object.joinRule ?? "";
     return message;
   },
 };
@@ -579,6 +725,7 @@ function createBaseTokenSummary(): TokenSummary {
     ephemeral: undefined,
     revokedBy: "",
     revokedAt: undefined,
+    joinRule: "",
   };
 }
 
@@ -616,6 +763,9 @@ export const TokenSummary: MessageFns<TokenSummary> = {
     }
     if (message.revokedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.revokedAt), writer.uint32(90).fork()).join();
+    }
+    if (message.joinRule !== undefined && message.joinRule !== "") {
+      writer.uint32(98).string(message.joinRule);
     }
     return writer;
   },
@@ -721,6 +871,14 @@ export const TokenSummary: MessageFns<TokenSummary> = {
             message.revokedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.joinRule = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -751,6 +909,7 @@ export const TokenSummary: MessageFns<TokenSummary> = {
       : undefined;
     message.revokedBy = object.revokedBy ?? "";
     message.revokedAt = object.revokedAt ?? undefined;
+    message.joinRule = object.joinRule ?? "";
     return message;
   },
 };
@@ -877,7 +1036,7 @@ export const RevokeTokensResponse: MessageFns<RevokeTokensResponse> = {
   },
 };
 
-/** Served by the provisioner. Every RPC requires the admin role. */
+/** Served by the provisioner. GetJoinRule requires the operator role, and every other RPC the admin role. */
 export type TokenServiceService = typeof TokenServiceService;
 export const TokenServiceService = {
   /** Returns the settings that a new node needs beside its token. */
@@ -891,6 +1050,19 @@ export const TokenServiceService = {
     responseSerialize: (value: GetNodeSettingsResponse): Buffer =>
       Buffer.from(GetNodeSettingsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetNodeSettingsResponse => GetNodeSettingsResponse.decode(value),
+  },
+  /**
+   * Returns a join rule, once every live member has the same rules. Fails with NOT_FOUND and the reason JOIN_RULE_UNKNOWN,
+   * or with FAILED_PRECONDITION and the reason SITE_NOT_READY.
+   */
+  getJoinRule: {
+    path: "/slipway.provisioner.v1.TokenService/GetJoinRule" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetJoinRuleRequest): Buffer => Buffer.from(GetJoinRuleRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetJoinRuleRequest => GetJoinRuleRequest.decode(value),
+    responseSerialize: (value: GetJoinRuleResponse): Buffer => Buffer.from(GetJoinRuleResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetJoinRuleResponse => GetJoinRuleResponse.decode(value),
   },
   /**
    * Signs a limited token that has the newest provisioning secret and pins the site's CA. Fails with
@@ -936,6 +1108,11 @@ export interface TokenServiceServer extends UntypedServiceImplementation {
   /** Returns the settings that a new node needs beside its token. */
   getNodeSettings: handleUnaryCall<GetNodeSettingsRequest, GetNodeSettingsResponse>;
   /**
+   * Returns a join rule, once every live member has the same rules. Fails with NOT_FOUND and the reason JOIN_RULE_UNKNOWN,
+   * or with FAILED_PRECONDITION and the reason SITE_NOT_READY.
+   */
+  getJoinRule: handleUnaryCall<GetJoinRuleRequest, GetJoinRuleResponse>;
+  /**
    * Signs a limited token that has the newest provisioning secret and pins the site's CA. Fails with
    * FAILED_PRECONDITION and the reason CANNOT_SIGN, or with RESOURCE_EXHAUSTED and the reason TOKENS_LIMIT.
    */
@@ -966,6 +1143,25 @@ export interface TokenServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetNodeSettingsResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Returns a join rule, once every live member has the same rules. Fails with NOT_FOUND and the reason JOIN_RULE_UNKNOWN,
+   * or with FAILED_PRECONDITION and the reason SITE_NOT_READY.
+   */
+  getJoinRule(
+    request: GetJoinRuleRequest,
+    callback: (error: ServiceError | null, response: GetJoinRuleResponse) => void,
+  ): ClientUnaryCall;
+  getJoinRule(
+    request: GetJoinRuleRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetJoinRuleResponse) => void,
+  ): ClientUnaryCall;
+  getJoinRule(
+    request: GetJoinRuleRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetJoinRuleResponse) => void,
   ): ClientUnaryCall;
   /**
    * Signs a limited token that has the newest provisioning secret and pins the site's CA. Fails with

@@ -61,7 +61,11 @@ export interface Binding {
   /** For RETIRED: the operator who retired it. */
   retiredBy: string;
   /** The silence after which the name is forgotten. Set only if an ephemeral token enrolled it. */
-  ephemeral?: Duration | undefined;
+  ephemeral?:
+    | Duration
+    | undefined;
+  /** The join rule under which the node enrolled. Set only if it presented a JWT. */
+  joinRule?: string | undefined;
 }
 
 /** The site's use of node keys. */

@@ -117,6 +117,10 @@ export interface NodeProfileInput {
   tpmEkSha256: string;
   /** True if that TPM's certificate was verified. */
   tpmCertified: boolean;
+  /** The join rule under which the node enrolled. Empty if it presented no JWT. */
+  joinRule: string;
+  /** The verified claims of that JWT, as JSON text. */
+  joinClaimsJson: string;
 }
 
 export interface NodeProfileInput_LabelsEntry {

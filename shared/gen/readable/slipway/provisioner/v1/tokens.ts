@@ -16,9 +16,21 @@ export interface GetNodeSettingsResponse {
   discovery: string[];
 }
 
+/** The request for GetJoinRule. */
+export interface GetJoinRuleRequest {
+  /** The rule's name. */
+  name: string;
+}
+
+/** The result of GetJoinRule. */
+export interface GetJoinRuleResponse {
+  /** Globs for the names that the rule covers. */
+  names: string[];
+}
+
 /** The request for IssueToken. */
 export interface IssueTokenRequest {
-  /** How many nodes the token may enrol, at most 1,000,000. 0 means 1. */
+  /** How many nodes the token may enrol, at most 1,000,000. 0 means 1 or, with join_rule, any number. */
   uses: number;
   /** From one second to 300 years, rounded down to seconds. The default is one day. */
   validity?:
@@ -31,7 +43,14 @@ export interface IssueTokenRequest {
   /** True if each new node waits for an operator's approval. */
   requireApproval: boolean;
   /** If set, the site forgets the token's nodes after this much silence. From one minute to 365 days. */
-  ephemeral?: Duration | undefined;
+  ephemeral?:
+    | Duration
+    | undefined;
+  /**
+   * If set, the token enrols only machines with a JWT that satisfies this rule, and identities defaults to the rule's
+   * names. The call can then also fail like GetJoinRule.
+   */
+  joinRule: string;
 }
 
 /** The result of IssueToken. */
@@ -74,7 +93,7 @@ export interface TokenSummary {
   expiresAt?:
     | Date
     | undefined;
-  /** How many nodes it may enrol. */
+  /** How many nodes it may enrol. 0 for a join token without that limit. */
   uses: number;
   /** How many of the uses are spent. */
   usesSpent: number;
@@ -89,7 +108,11 @@ export interface TokenSummary {
   /** The name of the admin who revoked it. */
   revokedBy: string;
   /** Set if RevokeTokens has revoked it. An entry in the revoked_tokens file does not set it. */
-  revokedAt?: Date | undefined;
+  revokedAt?:
+    | Date
+    | undefined;
+  /** As in IssueTokenRequest. */
+  joinRule: string;
 }
 
 /** The request for RevokeTokens. */

@@ -1,0 +1,45 @@
+// Enrols a configured node outside a run, with the proofs that its name needs.
+
+import type { RunId } from '../../../../shared/model/identity.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
+import { type Applicant, proofOutdated } from '../../model/binding.js';
+import type { NodeAgent } from '../../model/node-agent.js';
+import { isProofDue, maxProofs } from '../../model/run-bindings.js';
+import { attestationTimeoutMs } from '../../model/tpm.js';
+import type { TaskFailure } from '../../run/retry/node-tasks.js';
+import type { Enroller } from './enroller.js';
+
+export interface DirectEnrolment {
+  readonly agent: NodeAgent;
+  readonly node: Applicant;
+  readonly token: Secret | undefined;
+  /** False if the node is about to be provisioned again, so that its binding is provisional. */
+  readonly staysConfigured: boolean;
+  readonly runId: RunId;
+  readonly signal: AbortSignal;
+}
+
+/** Returns undefined if the name is now bound to the node. @throws NodeCallError; the signal's reason */
+export async function enrolDirectly(
+  enroller: Pick<Enroller, 'enrol' | 'prove'>,
+  { agent, node, token, staysConfigured, runId, signal }: DirectEnrolment,
+): Promise<TaskFailure | undefined> {
+  let applicant = node;
+  signal.throwIfAborted();
+  let result = await enroller.enrol(applicant, token, staysConfigured);
+  for (let proofs = 0; proofs < maxProofs && isProofDue(result); proofs++) {
+    applicant = await enroller.prove(
+      result,
+      { agent, applicant, runId },
+      { timeoutMs: attestationTimeoutMs, signal },
+    );
+    signal.throwIfAborted();
+    result = await enroller.enrol(applicant, token, staysConfigured);
+  }
+  if (isProofDue(result)) result = proofOutdated;
+  if (result.kind === 'BOUND') return undefined;
+  return {
+    why: result.message,
+    isTransient: result.kind === 'DEFERRED' && result.retryAfterMs !== undefined,
+  };
+}

@@ -1,0 +1,97 @@
+// Requests and checks the proofs that a name can need beside a token: a JWT and a TPM.
+
+import type { Identity } from '../../../../shared/model/identity.js';
+import { type Applicant, type Binding, type NamePolicy, needsJwt, needsTpm } from '../../model/binding.js';
+import { joinReasons, type VerifiedJoin } from '../../model/join.js';
+import type { CallLimits } from '../../model/node-agent.js';
+import type { ProofDue, Prover } from '../../model/run-bindings.js';
+import { tpmReasons, type VerifiedTpm } from '../../model/tpm.js';
+import { required } from '../../run/run-context.js';
+import { attest } from '../attestation/attest.js';
+import type { TpmList } from '../attestation/tpm-list.js';
+import type { JoinRules } from '../join/join-rules.js';
+import { ProofDueError, RejectedError } from './rejections.js';
+
+export interface ProofPolicy extends NamePolicy {
+  readonly tpms?: Pick<TpmList, 'covers' | 'hashOf' | 'authoritiesFor'> | undefined;
+  readonly joinRules?: JoinRules | undefined;
+}
+
+/** Returns the applicant with the result of the proof. @throws NodeCallError; the signal's reason */
+export async function requestProof(
+  { tpms, joinRules }: ProofPolicy,
+  due: ProofDue,
+  { agent, applicant, runId }: Prover,
+  limits: CallLimits,
+  now: number,
+): Promise<Applicant> {
+  if (due.kind === 'JWT_DUE') {
+    const join = await required(joinRules, 'the join rules').verify(
+      agent,
+      applicant,
+      due.rule,
+      limits.signal,
+    );
+    return { ...applicant, join };
+  }
+  const { identity, nodeKey } = applicant;
+  const expected = { hash: tpms?.hashOf(identity) ?? '', authorities: tpms?.authoritiesFor(identity), now };
+  return {
+    ...applicant,
+    attestation: await attest(agent.tpm, { identity, nodeKey, runId }, expected, limits),
+  };
+}
+
+/**
+ * Returns the results to store in the machine's binding.
+ *
+ * @param binding undefined unless it has the machine's key
+ * @param tokenRule the join rule that the machine's token names
+ * @throws ProofDueError; RejectedError if the machine has failed a proof
+ */
+export function checkProofs(
+  policy: ProofPolicy,
+  binding: Binding | undefined,
+  node: Pick<Applicant, 'identity' | 'join' | 'attestation'>,
+  tokenRule?: string,
+): Pick<Binding, 'join' | 'tpm'> {
+  const join = needsJwt(binding, node.identity, policy) ? verifiedJoin(node, tokenRule) : binding?.join;
+  const tpm = needsTpm(binding, node.identity, policy) ? verifiedTpm(policy, node) : binding?.tpm;
+  return { join, tpm };
+}
+
+/** Keeps a join token from enrolling a name that needs no JWT of its rule. @throws RejectedError */
+export function checkTokenRule({ joinRules }: ProofPolicy, name: string, identity: Identity): void {
+  const rule = joinRules?.named(name);
+  if (rule === undefined) {
+    const message = `the token is for the join rule ${name}, which this provisioner does not have`;
+    throw new RejectedError({ reason: 'JOIN_RULE_UNKNOWN', message });
+  }
+  if (rule.covers(identity)) return;
+  const message = `the token is for the join rule ${name}, which does not cover the name ${identity}`;
+  throw new RejectedError({ reason: 'JOIN_NAME_MISMATCH', message });
+}
+
+export function isFailedProof(reason: string): boolean {
+  return [...joinReasons, ...tpmReasons].some((each) => each === reason);
+}
+
+function verifiedJoin({ join }: Pick<Applicant, 'join'>, rule: string | undefined): VerifiedJoin {
+  if (join === undefined) throw new ProofDueError({ kind: 'JWT_DUE', rule });
+  if ('reason' in join) throw new RejectedError(join);
+  return join;
+}
+
+function verifiedTpm(
+  { tpms }: ProofPolicy,
+  { identity, attestation }: Pick<Applicant, 'identity' | 'attestation'>,
+): VerifiedTpm {
+  const hash = tpms?.hashOf(identity);
+  if (hash === undefined) {
+    const message = `attestation.required is on, and attestation.tpm has no row for ${identity}`;
+    throw new RejectedError({ reason: 'TPM_NOT_LISTED', message });
+  }
+  if (attestation !== undefined && 'reason' in attestation) throw new RejectedError(attestation);
+  if (attestation?.ekSha256 !== hash) throw new ProofDueError({ kind: 'ATTESTATION_DUE' });
+  return attestation;
+}

@@ -1,0 +1,87 @@
+// Loads an issuer's public keys from a file, from a URL, or through OpenID Connect discovery.
+
+import http, { type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { createLocalJWKSet, type JSONWebKeySet, type JWTVerifyGetKey } from 'jose';
+import { z } from 'zod';
+import { formatDuration } from '../../../../shared/config/durations.js';
+import { errorCode, ignoreErrors, messageOf } from '../../../../shared/errors.js';
+import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
+import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
+import { isSafeKeysUrl, type JoinRuleSettings } from '../../model/join.js';
+
+export type KeySource = Pick<JoinRuleSettings, 'issuer' | 'keys_url' | 'keys_file' | 'ca_file'>;
+
+const requestTimeoutMs = 5_000;
+const maxDocumentBytes = maxFileBytes.credential;
+
+const keySetSchema = z.object({ keys: z.array(z.looseObject({ kty: z.string() })).min(1) });
+const discoverySchema = z.object({ issuer: z.string(), jwks_uri: z.string() });
+
+/** @throws Error with the file or URL, but without its content */
+export async function loadKeys(source: KeySource): Promise<JWTVerifyGetKey> {
+  if (source.keys_file !== undefined) return await readKeysFile(source.keys_file);
+  const ca = source.ca_file === undefined ? undefined : await readCaFile(source.ca_file);
+  const url = source.keys_url ?? (await discoverKeysUrl(source.issuer, ca));
+  return parseKeySet(await download(url, ca), url);
+}
+
+/** @throws Error */
+export async function readKeysFile(path: string): Promise<JWTVerifyGetKey> {
+  return parseKeySet(await readFile(path), path);
+}
+
+/** Returns the certificates as PEM. @throws Error */
+export async function readCaFile(path: string): Promise<string> {
+  const text = await readFile(path);
+  const certificates = ignoreErrors(() => parseCertificates(text)) ?? [];
+  if (certificates.length === 0) throw new Error(`${path} has no valid PEM certificate`);
+  return certificates.join('');
+}
+
+function readFile(path: string): Promise<string> {
+  return readTextFileAsync(path, maxDocumentBytes, { regularOnly: true }).catch((cause: unknown) => {
+    throw new Error(`${path} cannot be read: ${messageOf(cause)}`, { cause });
+  });
+}
+
+function parseKeySet(text: string, origin: string): JWTVerifyGetKey {
+  const keySet = ignoreErrors(() => keySetSchema.parse(JSON.parse(text)));
+  if (keySet === undefined)
+    throw new Error(`${origin} is not a JSON Web Key Set; expected {"keys": [...]} with at least one key`);
+  if (keySet.keys.some((key) => 'd' in key || 'k' in key))
+    throw new Error(`${origin} contains a private or symmetric key; expected only public keys`);
+  return createLocalJWKSet(keySet as JSONWebKeySet);
+}
+
+async function discoverKeysUrl(issuer: string, ca: string | undefined): Promise<string> {
+  const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
+  const text = await download(url, ca);
+  const document = ignoreErrors(() => discoverySchema.parse(JSON.parse(text)));
+  if (document?.issuer !== issuer)
+    throw new Error(`${url} does not describe the issuer ${issuer}; set keys_url`);
+  if (!isSafeKeysUrl(document.jwks_uri))
+    throw new Error(`${url} has no https:// URL in jwks_uri; set keys_url`);
+  return new URL(document.jwks_uri).href;
+}
+
+/** The global `fetch` cannot use a private CA. Redirects are not followed. */
+async function download(url: string, ca: string | undefined): Promise<string> {
+  const signal = AbortSignal.timeout(requestTimeoutMs);
+  const client = new URL(url).protocol === 'https:' ? https : http;
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const request = client.get(url, { signal, agent: false, ca }, resolve);
+      request.on('error', reject).on('close', () => reject(new Error('the connection was closed')));
+    });
+    if (response.statusCode === 200) return await readTextStream(response, maxDocumentBytes);
+    response.destroy();
+    throw new Error(`HTTP ${response.statusCode}`);
+  } catch (cause) {
+    const hint = /SELF_SIGNED|^UNABLE_TO_/.test(errorCode(cause) ?? '') ? '; set ca_file' : '';
+    const why = signal.aborted
+      ? `timed out after ${formatDuration(requestTimeoutMs)}`
+      : messageOf(cause) || errorCode(cause);
+    throw new Error(`cannot fetch ${url}: ${why}${hint}`, { cause });
+  }
+}
