@@ -5,7 +5,7 @@ import { loadProvisionerConfig, type ProvisionerConfig } from '../../../services
 import type { Secret } from '../../../shared/trust/secret.js';
 import { UsageError } from '../../command-error.js';
 import { sitePaths } from '../../site/file-table.js';
-import { siteFile } from '../../site/layout.js';
+import { isOnKubernetes, siteFile } from '../../site/layout.js';
 
 export interface SiteSettings {
   readonly directory: string;
@@ -40,6 +40,6 @@ export function readSite(directory: string, { HOME, SLIPWAY_NODE_KEYS }: Environ
     ca: config.tls.ca ?? siteFile(directory, sitePaths.siteCa),
     cert: config.tls.cert,
     joinRules: config.join,
-    mayHaveMembers: config.member !== undefined,
+    mayHaveMembers: config.member !== undefined || isOnKubernetes(directory),
   };
 }
