@@ -21,7 +21,7 @@ export function withTokens<T>(
       const cause = error instanceof CommandError ? error.cause : undefined;
       if (!(cause instanceof RpcError && cause.code === status.UNIMPLEMENTED)) throw error;
       throw new CommandError(
-        `the provisioner at ${connection.transport.address} cannot issue, list or revoke tokens, and has no join rules: it runs an older release, or the port belongs to another service`,
+        `the provisioner at ${connection.transport.address} cannot issue, list or revoke tokens: it runs an older release, or the port belongs to another service`,
         { cause },
       );
     };

@@ -40,7 +40,7 @@ const adviceByReason = new Map(
     IDENTITY_NOT_ALLOWED:
       "Correct the node's identity, or give it a token whose --identity patterns match it",
     ISSUER_UNAVAILABLE:
-      "Check the issuer, the machine's join_command, and that the provisioner can load the rule's keys. The machine is retried automatically, and enrolled nodes are not affected",
+      "Check the issuer, the machine's join_command, and that the provisioner can load the rule's keys. The machine is retried automatically. If it is not yours, investigate its address",
     KEY_MISMATCH: `Approve the machine that claims the name only if it replaces the node. ${approve}`,
     KEY_REQUIRED: "Upgrade the node's agent, or set node_keys to optional",
     KEY_UNKNOWN: `If discovery has just restarted, wait a minute. Otherwise the name was forgotten, or the store was lost. An ephemeral node enrols again only with a valid token. ${approve}`,

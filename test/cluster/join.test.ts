@@ -58,7 +58,7 @@ test('refuses apply and user-data while a member lacks the rule, and shares the 
   await site.startDiscovery();
   await site.startProvisioner();
   const lacking = await startB({ join: [] });
-  await expect.poll(problems, { timeout: 60_000 }).toContain('JOIN_RULE_MISSING b');
+  await expect.poll(problems, { timeout: 60_000 }).toContain('JOIN_RULES_DIFFER cluster');
   const refusal = { code: 1, err: expect.stringContaining('differ in join.cloud') };
   expect(await admin.cli(apply)).toMatchObject(refusal);
   expect(await signLocally()).toMatchObject(refusal);

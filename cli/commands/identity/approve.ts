@@ -99,5 +99,8 @@ function describe(
   const unseen = wasPending
     ? ''
     : ` This key was not pending under this name. If either is mistyped, run "slipway identity ${undo}".`;
-  return `Approved ${identity} with the node key ${binding?.nodeKey}${replaced}.${unseen}`;
+  const proof = binding?.awaitsJwt
+    ? ' A join rule covers the name, so the machine still needs a valid JWT.'
+    : '';
+  return `Approved ${identity} with the node key ${binding?.nodeKey}${replaced}.${proof}${unseen}`;
 }

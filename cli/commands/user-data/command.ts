@@ -172,7 +172,10 @@ async function printUserData(options: Options, source: TokenSource, terminal: Te
 
   const { expiresAt, fingerprint } = readProvisioningToken(token);
   const expiry = expiresAt === undefined ? 'with no expiry' : `until ${formatUnixTime(expiresAt)}`;
-  notify(`The token enrols ${describeNodes(terms)} in ${source.name}, ${expiry}.`);
+  const nodes = terms.uses === undefined ? 'any number of nodes' : `at most ${count(terms.uses, 'node')}`;
+  notify(`The token enrols ${nodes} in ${source.name}, ${expiry}.`);
+  if (options.join !== undefined)
+    notify(`Each node also needs a JWT that satisfies the rule ${options.join}.`);
   notify(`Its fingerprint is ${fingerprint}.`);
   const offered = agentPackages.flatMap(({ name }) => (name ? `${name.architecture} ${name.format}` : []));
   if (offered.length > 0)
@@ -199,11 +202,6 @@ function termsOf(options: Options): LimitedTokenTerms {
     ephemeralSeconds: options.ephemeral,
     joinRule: options.join,
   };
-}
-
-function describeNodes({ uses, joinRule }: LimitedTokenTerms): string {
-  const nodes = uses === undefined ? 'any node' : `at most ${count(uses, 'node')}`;
-  return joinRule === undefined ? nodes : `${nodes} with a JWT for the rule ${joinRule}`;
 }
 
 /** @throws UsageError if the file belongs to the site; CommandError if it cannot be written */

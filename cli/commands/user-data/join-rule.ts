@@ -4,7 +4,7 @@ import { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import type { ConnectionOptions } from '../../connection/options.js';
 import { withTokens } from '../../connection/tokens.js';
-import { connectionTo } from '../../site/backup/read-store.js';
+import { connectionTo } from '../../site/own-connection.js';
 import type { Terminal } from '../../terminal.js';
 import type { SiteSettings } from './site.js';
 

@@ -54,7 +54,9 @@ export function describeBinding(binding: Binding | undefined, view: View): strin
 /** Returns the name's join rule, who approved or retired it, how its key can be replaced, and when it is forgotten. */
 export function bindingNote(binding: Binding, view: View): string {
   const ephemeral = binding.ephemeral && `ephemeral (${formatDuration(fromDuration(binding.ephemeral))})`;
-  const join = binding.joinRule && `joined by rule ${binding.joinRule}`;
+  const join = binding.awaitsJwt
+    ? 'still needs a JWT'
+    : binding.joinRule && `joined by rule ${binding.joinRule}`;
   return [join, ephemeral, stateNote(binding, view)].filter(Boolean).join(', ');
 }
 

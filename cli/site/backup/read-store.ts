@@ -24,9 +24,8 @@ import { toCommandError } from '../../connection/failure.js';
 import type { ConnectionOptions } from '../../connection/options.js';
 import type { Spool, Spooled } from '../../files/spool.js';
 import type { Terminal } from '../../terminal.js';
-import { contextOf } from '../context.js';
 import { isOnKubernetes, layoutOf, siteFile } from '../layout.js';
-import { readSettings } from '../settings.js';
+import { connectionTo } from '../own-connection.js';
 import { exportStore } from './export-store.js';
 import { assertWithinLimits } from './limits.js';
 import { storeOf } from './site-store.js';
@@ -96,18 +95,6 @@ function isUnserved(error: unknown): boolean {
     error.exitCode === exitCodes.unreachable ||
     (error.cause instanceof RpcError && error.cause.code === status.UNIMPLEMENTED)
   );
-}
-
-/** Ignores the current context, and trusts the site's own CA, so that the store cannot come from another site. */
-export function connectionTo(site: string, options: ConnectionOptions, { env }: Terminal): ConnectionOptions {
-  const [own, settings] = [contextOf(site), readSettings(site, 'provisioner')];
-  if (settings.get('tls.mode') === 'insecure')
-    return { provisioner: own.provisioner, insecure: true, ...options };
-  const tlsCa = existsSync(own.tls_ca) ? own.tls_ca : (settings.get('tls.ca') ?? own.tls_ca);
-  if (options.context !== undefined) return { tlsCa, ...options };
-  const identity = !env.SLIPWAY_TLS_CERT &&
-    existsSync(own.tls_key) && { tlsCert: own.tls_cert, tlsKey: own.tls_key };
-  return { provisioner: env.SLIPWAY_PROVISIONER || own.provisioner, tlsCa, ...identity, ...options };
 }
 
 function fromProvisioner(

@@ -19,7 +19,7 @@ test('passes the audience, and ignores white space and warnings', async () => {
 test.each([
   ['echo $JWT; echo first >&2; echo "denied: $JWT" >&2; exit 7', 'exited with 7: denied: [redacted]'],
   ['echo $JWT >&2', 'printed nothing: [redacted]'],
-  ['echo "token: $JWT"', 'printed other text than a single JWT'],
+  ['echo "token: $JWT"', 'printed something other than a single JWT'],
   ['head -c 1000000 /dev/zero', 'printed more than the limit of 16384 bytes'],
 ])('reports the failure of %s without the JWT', async (command, problem) => {
   await expect(run(command)).rejects.toHaveProperty('message', `join_command ${problem}`);

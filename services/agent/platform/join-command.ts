@@ -57,7 +57,7 @@ function problemOf(exit: number | string | null, output: string): string | undef
   if (exit !== 0) return `exited with ${exit}`;
   if (output === '') return 'printed nothing';
   if (output.length > maxJoinJwtBytes) return `printed more than the limit of ${maxJoinJwtBytes} bytes`;
-  return compactJwtPattern.test(output) ? undefined : 'printed other text than a single JWT';
+  return compactJwtPattern.test(output) ? undefined : 'printed something other than a single JWT';
 }
 
 /** Returns a function that gives the text so far. It stops growing soon after the limit for a JWT. */

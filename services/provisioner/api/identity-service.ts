@@ -17,6 +17,7 @@ import { encodePageToken } from '../../../shared/grpc/pages.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { toWireRefusal } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
@@ -27,7 +28,7 @@ import { listBindings } from '../identity/bindings/bindings.js';
 import type { BindingCommands } from '../identity/bindings/commands.js';
 import type { EnrolmentSwitch } from '../identity/bindings/enrolment-switch.js';
 import { type KeyRefusals, maxPendingMachines } from '../identity/bindings/key-refusals.js';
-import { type Binding, rebindableForMs } from '../model/binding.js';
+import { type Binding, type NamePolicy, needsJwt, rebindableForMs } from '../model/binding.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 import {
   identityArgument,
@@ -39,7 +40,7 @@ import {
 import { callerOf, withRpcErrors } from './control-status.js';
 import { served } from './rpcs.js';
 
-export interface IdentityServiceOptions {
+export interface IdentityServiceOptions extends Pick<NamePolicy, 'joinRules'> {
   readonly commands: BindingCommands;
   readonly keyRefusals: Pick<KeyRefusals, 'pending'>;
   readonly store: KeyedStore;
@@ -81,9 +82,9 @@ const listSchema = z.object({
 
 /** Creates the identity service. */
 export function identityService(options: IdentityServiceOptions): ServedService {
-  const { commands, keyRefusals, store, clock, log } = options;
-  const wire = (identity: string, binding: Binding | undefined) =>
-    binding && toWireBinding(identity, binding, clock.now());
+  const { commands, keyRefusals, clock, log } = options;
+  const wire = (identity: Identity, binding: Binding | undefined) =>
+    binding && toWireBinding(identity, binding, options, clock.now());
   const handler = <Arguments, Response extends object>(
     schema: z.ZodType<Arguments>,
     execute: (request: Arguments, by: string) => Promise<Response>,
@@ -95,7 +96,7 @@ export function identityService(options: IdentityServiceOptions): ServedService 
       );
     });
   const implementation: IdentityServiceServer = {
-    listIdentities: handler(listSchema, (request) => listIdentities(store, request, clock.now())),
+    listIdentities: handler(listSchema, (request) => listIdentities(options, request, clock.now())),
     listPendingMachines: handler(z.unknown(), async () => {
       const { machines, unavailable } = await keyRefusals.pending();
       const converted = machines.map((each) => ({ ...each, refusal: toWireRefusal(each.refusal) }));
@@ -133,7 +134,7 @@ async function checkPublishedSinceRestore({
 }
 
 async function listIdentities(
-  store: KeyedStore,
+  { store, joinRules }: IdentityServiceOptions,
   { match, token, pageSize, pageToken }: z.infer<typeof listSchema>,
   now: number,
 ): Promise<ListIdentitiesResponse> {
@@ -148,7 +149,7 @@ async function listIdentities(
   const last =
     page.length < matching.length ? page.at(-1) : found.length > limit ? scanned.at(-1) : undefined;
   return {
-    bindings: page.map(([identity, binding]) => toWireBinding(identity, binding, now)),
+    bindings: page.map(([identity, binding]) => toWireBinding(identity, binding, { joinRules }, now)),
     nextPageToken: last === undefined ? '' : encodePageToken(last[0]),
   };
 }
@@ -167,12 +168,18 @@ export function mergePending(lists: readonly ListPendingMachinesResponse[]): Lis
   };
 }
 
-export function toWireBinding(identity: string, binding: Binding, now: number): WireBinding {
+export function toWireBinding(
+  identity: Identity,
+  binding: Binding,
+  policy: Pick<NamePolicy, 'joinRules'>,
+  now: number,
+): WireBinding {
   const { nodeKey = '', token = '', approvedBy = '', boundAt, rebindUntil = 0, retired } = binding;
   const state = retired ? 'RETIRED' : rebindableForMs(binding, now) > 0 ? 'REBINDABLE' : 'BOUND';
   return {
     ...{ identity, nodeKey, token, approvedBy },
     joinRule: binding.join?.rule,
+    awaitsJwt: needsJwt(binding, identity, policy) || undefined,
     state: BindingState[state],
     boundAt: optionalTimestamp(boundAt),
     rebindableUntil: rebindUntil > now ? toTimestamp(rebindUntil) : undefined,

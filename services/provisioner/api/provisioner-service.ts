@@ -62,7 +62,7 @@ export interface ProvisionerServiceOptions {
   /** Undefined without TLS. */
   readonly authenticator?: Authenticator | undefined;
   readonly refusals?: RefusalReader;
-  readonly nodeKeys?: Pick<NodeKeys, 'bindings' | 'status'>;
+  readonly nodeKeys?: Pick<NodeKeys, 'bindings' | 'status' | 'joinRules'>;
   readonly profiles?: Pick<ProfileSource, 'current'> | undefined;
   readonly log: Logger;
   readonly clock?: Clock;
@@ -73,7 +73,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
   const { pause, overview, control, loadHistory, nodeKeys, log, clock = systemClock } = options;
   const bindingOf = (identity: Identity) => {
     const binding = nodeKeys?.bindings.get(identity);
-    return binding && toWireBinding(identity, binding, clock.now());
+    return binding && toWireBinding(identity, binding, nodeKeys ?? {}, clock.now());
   };
   const timeSlicer = new TimeSlicer(clock);
   const pauseHandler = (apply: (by: string, message: string) => Promise<void>) =>

@@ -61,13 +61,6 @@ export class PeerSettings {
     return this.#peers.get(instance)?.differences ?? [];
   }
 
-  /** Returns the names of this member's join rules that the other member is known to lack. */
-  missingJoinRules({ instance }: Member): string[] {
-    const { differences = [], digests = {} } = this.#peers.get(instance) ?? {};
-    const missing = differences.filter((name) => name.startsWith(joinPrefix) && !(name in digests));
-    return missing.map((name) => name.slice(joinPrefix.length));
-  }
-
   /** Returns undefined if the member has never answered. A release without GetSettings never does. */
   hasWebhook({ instance }: Member, name: string): boolean | undefined {
     const digests = this.#peers.get(instance)?.digests;

@@ -57,7 +57,7 @@ export function provisioningRefused({ record }: Subject): Detected {
 
 export function issuerUnavailable({ record }: Subject): Detected {
   const details = issuerOutageOf(deferredEnrolment(record)?.message);
-  return details === undefined ? undefined : { cause: 'waits for the issuer of its JWT', details };
+  return details === undefined ? undefined : { cause: 'is waiting for the JWT issuer', details };
 }
 
 /** Returns the node's last run if it was deferred at ENROL. */

@@ -234,7 +234,7 @@ const table = {
   ISSUER_UNAVAILABLE: {
     severity: 'WARNING',
     health: 'WAITING',
-    title: 'waiting for the issuer of a JWT',
+    title: 'waiting for the JWT issuer',
     meaning:
       "A new machine's `join_command` fails, or the provisioner cannot load the keys of its [join rule](../guides/enrol-cloud-machines.md). Ends when its JWT is checked",
     advice: refusalAdvice('ISSUER_UNAVAILABLE'),

@@ -120,10 +120,12 @@ export function needsTpm(binding: Binding | undefined, identity: Identity, { tpm
 export function needsJwt(
   binding: Binding | undefined,
   identity: Identity,
-  { joinRules }: NamePolicy,
+  { joinRules }: Pick<NamePolicy, 'joinRules'>,
 ): boolean {
-  if (isSettled(binding) || !joinRules?.covers(identity)) return false;
-  return binding?.join === undefined || !joinRules.accepts(identity, binding.join);
+  if (isSettled(binding)) return false;
+  // Stored claims must not outlast their rule, because a profile may still select secrets by it.
+  if (binding?.join !== undefined) return !joinRules?.accepts(identity, binding.join);
+  return joinRules?.covers(identity) ?? false;
 }
 
 /** Returns true if the machine holds its name for good. */

@@ -49,8 +49,8 @@ export interface JoinPolicy {
   accepts(identity: Identity, join: VerifiedJoin): boolean;
 }
 
-/** A deferred run has no reason, so its record is recognised by this text. */
-const outagePrefix = 'waiting for the issuer of the JWT: ';
+/** A deferred run has no reason, so its record is recognised by this text, which must therefore not change. */
+const outagePrefix = 'waiting for the JWT issuer: ';
 
 export function issuerUnavailable(why: string): JoinFailure {
   return { reason: 'ISSUER_UNAVAILABLE', message: outagePrefix + why };

@@ -52,6 +52,8 @@ export interface NodeDescription {
   readonly enrolment?: Caller['enrolment'];
   /** True if the name is bound to another key, which this node's may replace. */
   readonly isRebinding?: boolean;
+  /** True if the node gets no configuration until it has presented a JWT. */
+  readonly awaitsJwt?: boolean;
   /** True if another member of the cluster owns the name, so that its binding could not be checked. */
   readonly isOwnedElsewhere?: boolean;
 }

@@ -84,6 +84,10 @@ export async function stopNode(
         const message = `${identity} is already in provisioning mode`;
         throw new ControlError('NOT_NOW', 'PROVISIONING', message);
       }
+      if (action === 'REPROVISION' && identified.found.awaitsJwt) {
+        const message = `${identity} was sent no command: it has not presented a valid JWT, so it could stay unconfigured; see "slipway why ${identity}"`;
+        throw new ControlError('NOT_NOW', 'JOIN_JWT_MISSING', message);
+      }
       const { address, certificateSha256, found } = identified;
       const boot = { address, certificateSha256, bootId: found.bootId };
       session.setNode(found);

@@ -53,6 +53,7 @@ describe('a site with a join rule', { timeout: 180_000 }, () => {
 
   const noCommand = { join_command: undefined };
   test.concurrent.for<[string, string, Mint, Settings, string]>([
+    ['user data outside its cloud', 'i-0', outage, {}, 'join_command exited with 22'],
     ['the token alone', 'i-1', outage, noCommand, 'the agent has no join_command'],
     [
       'the token of init',
@@ -150,7 +151,7 @@ describe('a site with a join rule', { timeout: 180_000 }, () => {
     await early.stop();
     const archive = join(temporaryDirectory(), 'site.tar.gz');
     await site.run('backup', archive, '--site', site.directory);
-    const late = await boot('i-late', valid('i-late'));
+    const late = await boot('i-late', valid('i-late'), routes.dialled);
     await site.confirmed(late.identity);
     await late.stop();
     early.endpoint.mint = outage;
@@ -165,6 +166,9 @@ describe('a site with a join rule', { timeout: 180_000 }, () => {
     await late.start();
     await site.run('identity', 'approve', late.identity, late.key);
     await whyShows(site, late.identity, 'ISSUER_UNAVAILABLE');
+    expect(await site.run('identity', 'list')).toMatch(/i-late .*still needs a JWT/);
+    const reprovision = await site.cli('reprovision', late.identity, '--address', late.address);
+    expect(reprovision.out + reprovision.err).toContain('has not presented a valid JWT');
     expect(await late.status()).toMatchObject({ mode: 'configured', enrolled: true });
     late.endpoint.mint = valid(late.identity);
     await eventually('the adoption', async () => (await site.binding(late.identity))?.joinRule);

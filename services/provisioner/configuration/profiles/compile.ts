@@ -73,7 +73,7 @@ export async function compileProfile(settings: ProfileSettings, context: Compile
   if (action === undefined && settings.secrets && isSelectedByNode(match))
     throw fail(
       ['match'],
-      `the profile ${settings.name} has secrets, but is selected only by facts or labels, and a node can report anything; also match identity, data or extensions`,
+      `the profile ${settings.name} has secrets, but is selected only by facts or labels, and a node can report anything; also match identity, data, extensions or join`,
     );
   const reply = action === undefined ? await compiler.configuration() : compiler.action(action);
   const { hasReportedNames, secretUse, fixedBytes } = compiler;

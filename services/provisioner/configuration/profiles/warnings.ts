@@ -109,11 +109,11 @@ function warningsOf(
     `has ${key}, which is ignored because features.${feature} is off`;
   return [
     isSelectedByNode(match) &&
-      'is selected only by facts or labels, and a node can report anything; also match identity, data or extensions',
+      'is selected only by facts or labels, and a node can report anything; also match identity, data, extensions or join',
     configures &&
       settings.secrets !== undefined &&
       isSelectedWithinDomain(match) &&
-      'gives its secrets to any node of a domain that reports the right facts or labels; also match data or extensions, or narrow identity',
+      'gives its secrets to any node of a domain that reports the right facts or labels; also match data, extensions or join, or narrow identity',
     selectable !== undefined &&
       `uses secrets[identity], so a node named ${selectable} would get that secret as its own; put the nodes' secrets in a directory, as NAME/IDENTITY`,
     hasReportedNames &&
@@ -122,7 +122,7 @@ function warningsOf(
       configures &&
       !isVouchedFor(match) &&
       !match.identity?.every(hasFixedDomain) &&
-      'issues certificates for a name that the node chooses; match a data row, a token extension or a fixed domain such as "*.example.net"',
+      'issues certificates for a name that the node chooses; match a data row, a token extension, a join rule or a fixed domain such as "*.example.net"',
     unused.length > 0 && `does not configure the node, so it ignores ${unused.join(', ')}`,
     features?.jwt === false &&
       match.extensions !== undefined &&

@@ -7,6 +7,7 @@ import { type Identity, newRunId } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { needsProof } from '../../model/binding.js';
+import { issuerOutageOf } from '../../model/join.js';
 import type { Dial, NodeAgent, NodeDescription } from '../../model/node-agent.js';
 import type { NodeEvent, SightedNode } from '../../model/node-event.js';
 import type { RecordOf } from '../../model/node-record.js';
@@ -82,11 +83,16 @@ export class Adoption {
 
   #adopt(node: SightedNode): void {
     const { bindings, clock, log } = this.#options;
-    const deadline = clock.monotonic() + retryForMs;
+    let deadline = clock.monotonic() + retryForMs;
     this.#tasks.start(node.identity, {
       backoff,
       isWanted: () => bindings.holds(node.identity),
-      attempt: (signal) => this.#attempt(node, signal),
+      attempt: async (signal) => {
+        const failure = await this.#attempt(node, signal);
+        // The node has answered, and one that does not check in would cause no later attempt.
+        if (issuerOutageOf(failure?.why) !== undefined) deadline = clock.monotonic() + retryForMs;
+        return failure;
+      },
       mayRetry: () => clock.monotonic() < deadline,
       onFailed: (why) =>
         log.warn(

@@ -28,9 +28,10 @@ import type { KeyedStore } from '../../store/keyed-store.js';
 import { bindingChanged } from './binding-event.js';
 import type { Bindings, NewBinding } from './bindings.js';
 import type { EnrolmentSwitch } from './enrolment-switch.js';
+import { IssuerBackoff } from './issuer-backoff.js';
 import type { KeyRefusals } from './key-refusals.js';
 import { checkProofs, checkTokenRule, isFailedProof, type ProofPolicy, requestProof } from './proofs.js';
-import { ProofDueError, RejectedError, toRejection, waitsForOperator } from './rejections.js';
+import { deferral, ProofDueError, RejectedError, toRejection, waitsForOperator } from './rejections.js';
 import type { Reservations } from './reservations.js';
 import { hasUse, spendUse } from './token-uses.js';
 
@@ -54,6 +55,7 @@ export class Enroller implements RunBindings {
   readonly tpms: EnrollerOptions['tpms'];
   readonly joinRules: EnrollerOptions['joinRules'];
   readonly #options: EnrollerOptions;
+  readonly #issuerBackoff = new IssuerBackoff();
 
   constructor(options: EnrollerOptions) {
     this.mode = options.mode;
@@ -64,7 +66,7 @@ export class Enroller implements RunBindings {
 
   /** @param isConfigured true for an adoption */
   async enrol(node: Applicant, token: Secret | undefined, isConfigured = false): Promise<EnrolResult> {
-    const { bindings, reservations, refusals, events } = this.#options;
+    const { bindings, events } = this.#options;
     try {
       const { before, after } = await bindings.update(node.identity, (current) =>
         this.#decide(current, node, token, isConfigured),
@@ -82,14 +84,7 @@ export class Enroller implements RunBindings {
       };
     } catch (error) {
       if (error instanceof ProofDueError) return error.due;
-      if (error instanceof RejectedError) {
-        const { reason, message } = error;
-        refusals.record(node, { reason, message, hasValidToken: waitsForOperator(reason) });
-        if (isFailedProof(reason)) await this.withdraw(node);
-        const isUnproven = isFailedProof(reason) || reason === 'ISSUER_UNAVAILABLE';
-        if (isUnproven && reservations.get(node.identity) === node.nodeKey)
-          reservations.release(node.identity);
-      }
+      if (error instanceof RejectedError) return await this.#reject(node, error);
       return toRejection(error);
     }
   }
@@ -129,6 +124,19 @@ export class Enroller implements RunBindings {
       .catch(() => undefined);
     if (updated !== undefined && updated.before !== updated.after)
       events.publish(bindingChanged(identity, 'WITHDRAWN', updated));
+  }
+
+  /** Lists the machine as refused. If it has not proved itself, another machine can then try the name. */
+  async #reject(node: Applicant, error: RejectedError): Promise<Rejection> {
+    const { reservations, refusals } = this.#options;
+    const { reason, message } = error;
+    refusals.record(node, { reason, message, hasValidToken: waitsForOperator(reason) });
+    const isOutage = reason === 'ISSUER_UNAVAILABLE';
+    const hasFailed = isFailedProof(reason);
+    if (hasFailed) await this.withdraw(node);
+    const isReserved = reservations.get(node.identity) === node.nodeKey;
+    if (isReserved && (hasFailed || isOutage)) reservations.release(node.identity);
+    return isOutage ? deferral(message, this.#issuerBackoff.next(node)) : toRejection(error);
   }
 
   #accessOf(binding: Binding | undefined, node: Machine) {

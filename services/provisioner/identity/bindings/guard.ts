@@ -1,7 +1,7 @@
 // Checks the node key in every reply to Identify, so that no other call reaches a machine that may not use its name.
 
 import type { Clock } from '../../../../shared/async/clock.js';
-import { accessOf, type NamePolicy, needsProof } from '../../model/binding.js';
+import { accessOf, type NamePolicy, needsJwt, needsProof } from '../../model/binding.js';
 import { type NodeAgent, NodeCallError, type NodeDescription } from '../../model/node-agent.js';
 import type { Bindings } from './bindings.js';
 
@@ -25,7 +25,8 @@ function withAccess(node: NodeDescription, options: GuardOptions): NodeDescripti
   const access = accessOf(binding, node, options, clock.now());
   if (typeof access === 'object') throw new NodeCallError({ kind: 'KEY_REFUSED', ...access });
   if (access === 'UNBOUND' && (mode === 'off' || node.nodeKey === undefined)) return node;
-  const isSettled = !binding?.provisional && !needsProof(binding, node.identity, options);
-  const enrolment = access === 'BOUND' && isSettled ? 'bound' : 'pending';
-  return { ...node, enrolment, isRebinding: access === 'REBIND' };
+  const isProven = !binding?.provisional && !needsProof(binding, node.identity, options);
+  const enrolment = access === 'BOUND' && isProven ? 'bound' : 'pending';
+  const awaitsJwt = needsJwt(binding, node.identity, options);
+  return { ...node, enrolment, isRebinding: access === 'REBIND', awaitsJwt };
 }

@@ -106,3 +106,20 @@ test('a name with a rule and a listed TPM needs both proofs', async () => {
     tpm: attestation,
   });
 });
+
+test('a machine that was never configured loses its claims with their rule', async () => {
+  const { enroller, bindings, bind } = await openNodeKeys();
+  await bind(node, { claims: '{}', join: passed.join, provisional: true });
+  expect(await enroller.settle(node)).toMatchObject({ reason: 'JOIN_RULE_UNKNOWN' });
+  expect(await enroller.enrol(node, undefined)).toMatchObject({ reason: 'JOIN_RULE_UNKNOWN' });
+  expect(bindings.get(identity)).toBeUndefined();
+});
+
+test('the retries of each machine back off to five minutes during an outage', async () => {
+  const { enroller, jwt } = await open();
+  for (const seconds of [5, 10, 20, 40, 80, 160, 300, 300])
+    expect(await enroller.enrol(delayed, jwt)).toMatchObject({ retryAfterMs: seconds * 1000 });
+  expect(await enroller.enrol({ ...delayed, ...machine('i-1', 2) }, jwt)).toMatchObject({
+    retryAfterMs: 5_000,
+  });
+});

@@ -55,7 +55,9 @@ export function checkProofs(
   node: Pick<Applicant, 'identity' | 'join' | 'attestation'>,
   tokenRule?: string,
 ): Pick<Binding, 'join' | 'tpm'> {
-  const join = needsJwt(binding, node.identity, policy) ? verifiedJoin(node, tokenRule) : binding?.join;
+  const join = needsJwt(binding, node.identity, policy)
+    ? verifiedJoin(policy, node, tokenRule)
+    : binding?.join;
   const tpm = needsTpm(binding, node.identity, policy) ? verifiedTpm(policy, node) : binding?.tpm;
   return { join, tpm };
 }
@@ -76,7 +78,15 @@ export function isFailedProof(reason: string): boolean {
   return [...joinReasons, ...tpmReasons].some((each) => each === reason);
 }
 
-function verifiedJoin({ join }: Pick<Applicant, 'join'>, rule: string | undefined): VerifiedJoin {
+function verifiedJoin(
+  { joinRules }: ProofPolicy,
+  { identity, join }: Pick<Applicant, 'identity' | 'join'>,
+  rule: string | undefined,
+): VerifiedJoin {
+  if (!joinRules?.covers(identity)) {
+    const message = `the join rule under which ${identity} began to enrol no longer covers it`;
+    throw new RejectedError({ reason: 'JOIN_RULE_UNKNOWN', message });
+  }
   if (join === undefined) throw new ProofDueError({ kind: 'JWT_DUE', rule });
   if ('reason' in join) throw new RejectedError(join);
   return join;

@@ -95,7 +95,8 @@ export class Readmission {
     const claims = await checkToken(trust, jwt, node.identity);
     if ('kind' in claims) return { why: claims.message, isTransient: false };
     if (claims.requiresApproval) return { why: 'its token requires approval', isTransient: false };
-    if (bindings.isFull || !(await hasUse(store, claims, { ...node, nodeKey })))
+    const lacksRoom = bindings.isFull && bindings.get(node.identity) === undefined;
+    if (lacksRoom || !(await hasUse(store, claims, { ...node, nodeKey })))
       return { why: 'its token has no use left, or records.max_count is reached', isTransient: false };
     if (claims.joinRule !== undefined || enroller.joinRules?.covers(node.identity)) {
       // The binding stores the JWT's result, so an issuer that fails from here on cannot leave the node unconfigured.

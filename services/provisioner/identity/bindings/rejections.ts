@@ -5,7 +5,7 @@ import { proofOutdated, type Rejection } from '../../model/binding.js';
 import type { FailureReason } from '../../model/outcome.js';
 import type { ProofDue } from '../../model/run-bindings.js';
 
-const outageRetryMs = 5_000;
+const storeRetryMs = 5_000;
 
 export class RejectedError extends Error {
   override readonly name = 'RejectedError';
@@ -37,13 +37,13 @@ export function waitsForOperator(reason: string): reason is 'APPROVAL_REQUIRED' 
 export function toRejection(error: unknown): Rejection {
   if (error instanceof ProofDueError) return proofOutdated;
   if (!(error instanceof RejectedError))
-    return deferral(`cannot use the store of bindings: ${messageOf(error)}`, outageRetryMs);
+    return deferral(`cannot use the store of bindings: ${messageOf(error)}`, storeRetryMs);
   const { reason, message } = error;
-  if (reason === 'ISSUER_UNAVAILABLE') return deferral(message, outageRetryMs);
-  if (waitsForOperator(reason)) return deferral(message, undefined);
+  if (waitsForOperator(reason) || reason === 'ISSUER_UNAVAILABLE') return deferral(message, undefined);
   return { kind: 'FAILED', reason, message };
 }
 
-function deferral(message: string, retryAfterMs: number | undefined): Rejection {
+/** @param retryAfterMs undefined retries at the next sighting */
+export function deferral(message: string, retryAfterMs: number | undefined): Rejection {
   return { kind: 'DEFERRED', by: 'ENROLMENT', message, retryAfterMs };
 }

@@ -5,7 +5,7 @@ import { type Clock, sleep } from '../../../../shared/async/clock.js';
 
 /** A key that the issuer has withdrawn is accepted for this long. */
 const ttlMs = 60_000;
-/** The same, while the keys cannot be loaded. */
+/** The cached keys stay in use for this long if they cannot be reloaded. */
 const maxStaleMs = 3_600_000;
 /** Any machine with a token can cause a reload, by presenting an unknown key. */
 const minReloadIntervalMs = 1_000;

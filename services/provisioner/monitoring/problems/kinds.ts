@@ -35,9 +35,9 @@ export const problemKinds = {
   LEASE_LAPSED: ['CRITICAL', "Check the member's load and its connection to the database."],
   MEMBER_DOWN: ['WARNING', 'Start the member or check its log. `slipway cluster` has the details.'],
   MEMBERS_DIFFER: ['WARNING', 'Give all members the same settings and files.'],
-  JOIN_RULE_MISSING: [
+  JOIN_RULES_DIFFER: [
     'CRITICAL',
-    'Give the member the same `join` rules and release as the others, and restart it. Then check with `slipway identity list` that each covered name has joined by a rule.',
+    'Give all members the same `join` rules and release, and restart them. Then look in `slipway identity list` for covered names that were bound meanwhile without a rule.',
   ],
   ROLLOUT_UNRESOLVED: ['WARNING', '`slipway rollout show ID` has the cause and the next step.'],
   SIZE_LIMIT: [

@@ -43,15 +43,15 @@ test.each([
     'WARNING',
     {
       membership: membership('ACTIVE'),
-      peerSettings: { differences: () => ['tls.ca'], missingJoinRules: () => [] },
+      peerSettings: { differences: () => ['tls.ca'] },
     },
   ],
   [
-    'JOIN_RULE_MISSING',
+    'JOIN_RULES_DIFFER',
     'CRITICAL',
     {
       membership: membership('ACTIVE'),
-      peerSettings: { differences: () => [], missingJoinRules: () => ['web'] },
+      peerSettings: { differences: () => ['join.web'] },
     },
   ],
   [

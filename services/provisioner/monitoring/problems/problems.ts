@@ -6,7 +6,7 @@ import { count } from '../../../../shared/text.js';
 import { expiryWarnings, tlsValidities, type Validity } from '../../../../shared/tls/expiry.js';
 import type { TlsFiles } from '../../../../shared/tls/tls-files.js';
 import type { Membership } from '../../cluster/membership.js';
-import type { PeerSettings } from '../../cluster/peer-settings.js';
+import { joinPrefix, type PeerSettings } from '../../cluster/peer-settings.js';
 import type { ProfileSource } from '../../configuration/profiles/profile-source.js';
 import type { Breaker } from '../../fleet/breaker.js';
 import type { EventStore } from '../../history/events/log/event-store.js';
@@ -23,7 +23,7 @@ import type { SizeLimit } from './size-limits.js';
 export interface PolledSources {
   readonly expiries?: { readonly validities: readonly Validity[]; readonly invalid: readonly StaleFile[] };
   readonly storeProbe?: { readonly error: string | undefined };
-  readonly peerSettings?: Pick<PeerSettings, 'differences' | 'missingJoinRules'>;
+  readonly peerSettings?: Pick<PeerSettings, 'differences'>;
   readonly sizes?: readonly SizeLimit[];
   readonly webhooks?: Pick<Webhooks, 'all'>;
   readonly rollouts?: readonly {
@@ -86,7 +86,7 @@ export function findProblems(sources: ProblemSources, now: number): FoundProblem
     ...provisioningProblems(sources),
     ...secretProblems(sources),
     ...peerProblems(sources),
-    ...joinProblems(sources),
+    ...settingsProblems(sources),
     ...sizeProblems(sources),
   ];
   return all.filter(
@@ -228,22 +228,15 @@ function secretProblems({ profiles, membership }: ProblemSources): FoundProblem[
 }
 
 /** Covers discovery instances, other members and the receivers of webhooks. */
-function peerProblems({ sightings, membership, peerSettings, webhooks }: ProblemSources): FoundProblem[] {
+function peerProblems({ sightings, membership, webhooks }: ProblemSources): FoundProblem[] {
   const members = membership?.view.members ?? [];
   const lost = sightings.statuses
     .filter((each) => !each.connected && each.lastError !== '')
     .map(
       ({ discovery, address = discovery, lastError }) => `discovery ${address} is not watched: ${lastError}`,
     );
-  const differences = members.flatMap((member) => {
-    const settings = peerSettings?.differences(member).join(', ');
-    return settings
-      ? `members ${[membership?.self.name, member.name].sort().join(' and ')} differ in ${settings}`
-      : [];
-  });
   return [
     ...problem('DISCOVERY_UNREACHABLE', 'discovery', lost.join('; '), { severity: 'WARNING' }),
-    ...problem('MEMBERS_DIFFER', 'cluster', differences.join('; ')),
     ...members.flatMap(({ name, state }) =>
       problem('MEMBER_DOWN', name, state === 'DOWN' && `member ${name} is down`),
     ),
@@ -256,13 +249,21 @@ function peerProblems({ sightings, membership, peerSettings, webhooks }: Problem
   ];
 }
 
-function joinProblems({ membership, peerSettings }: ProblemSources): FoundProblem[] {
-  return (membership?.view.members ?? []).flatMap((member) => {
-    const rules = peerSettings?.missingJoinRules(member) ?? [];
-    if (rules.length === 0) return [];
-    const message = `member ${member.name} lacks ${count(rules.length, 'join rule')} (${rules.join(', ')}), so it gives the covered names to machines without a JWT`;
-    return problem('JOIN_RULE_MISSING', member.name, message);
-  });
+function settingsProblems({ membership, peerSettings }: ProblemSources): FoundProblem[] {
+  const describe = (isSelected: (setting: string) => boolean) =>
+    (membership?.view.members ?? [])
+      .flatMap((member) => {
+        const settings = peerSettings?.differences(member).filter(isSelected).join(', ');
+        const pair = [membership?.self.name, member.name].sort().join(' and ');
+        return settings ? `members ${pair} differ in ${settings}` : [];
+      })
+      .join('; ');
+  const rules = describe((setting) => setting.startsWith(joinPrefix));
+  const others = describe((setting) => !setting.startsWith(joinPrefix));
+  return [
+    ...problem('JOIN_RULES_DIFFER', 'cluster', rules && `a member may give covered names away: ${rules}`),
+    ...problem('MEMBERS_DIFFER', 'cluster', others),
+  ];
 }
 
 /** The message has no exact count, so that the status of a cluster can merge the members' problems. */

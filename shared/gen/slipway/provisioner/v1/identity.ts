@@ -83,7 +83,11 @@ export interface Binding {
     | Duration
     | undefined;
   /** The join rule under which the node enrolled. Set only if it presented a JWT. */
-  joinRule?: string | undefined;
+  joinRule?:
+    | string
+    | undefined;
+  /** Set if the machine gets nothing until it has presented a JWT, as after an approval. */
+  awaitsJwt?: boolean | undefined;
 }
 
 /** The site's use of node keys. */
@@ -230,6 +234,7 @@ function createBaseBinding(): Binding {
     retiredBy: "",
     ephemeral: undefined,
     joinRule: undefined,
+    awaitsJwt: undefined,
   };
 }
 
@@ -267,6 +272,9 @@ export const Binding: MessageFns<Binding> = {
     }
     if (message.joinRule !== undefined) {
       writer.uint32(90).string(message.joinRule);
+    }
+    if (message.awaitsJwt !== undefined) {
+      writer.uint32(96).bool(message.awaitsJwt);
     }
     return writer;
   },
@@ -372,6 +380,14 @@ export const Binding: MessageFns<Binding> = {
             message.joinRule = reader.string();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.awaitsJwt = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -402,6 +418,7 @@ export const Binding: MessageFns<Binding> = {
       ? Duration.fromPartial(object.ephemeral)
       : undefined;
     message.joinRule = object.joinRule ?? undefined;
+    message.awaitsJwt = object.awaitsJwt ?? undefined;
     return message;
   },
 };

@@ -65,7 +65,11 @@ export interface Binding {
     | Duration
     | undefined;
   /** The join rule under which the node enrolled. Set only if it presented a JWT. */
-  joinRule?: string | undefined;
+  joinRule?:
+    | string
+    | undefined;
+  /** Set if the machine gets nothing until it has presented a JWT, as after an approval. */
+  awaitsJwt?: boolean | undefined;
 }
 
 /** The site's use of node keys. */
