@@ -101,6 +101,23 @@ describe('slipway kubernetes secrets', () => {
     );
   });
 
+  test('includes the files of join rules, and keeps their claims as they are', async () => {
+    const { site, append } = await newSite();
+    const claims = { 'https://sts.example.net/': { account: '012345678901', path: '/etc/slipway/a' } };
+    const rule = { issuer: 'https://issuer.example.net', claims, identity: '{{ claims.sub }}' };
+    const rules = (folder: string) => [
+      { ...rule, name: 'a', names: 'a-*', keys_file: `${folder}keys.json` },
+      { ...rule, name: 'b', names: 'b-*', ca_file: `${folder}ca.pem` },
+    ];
+    append('issuer/keys.json', 'keys');
+    append('issuer/ca.pem', 'CA');
+    append('provisioner.yaml', `join: ${JSON.stringify(rules('issuer/'))}`);
+    const { files, settings } = await printed(site);
+    expect(settings.join).toEqual(rules('/etc/slipway/provisioner/issuer_'));
+    expect(files.get('slipway-provisioner/issuer_keys.json')).toBe('keys');
+    expect(files.get('slipway-provisioner/issuer_ca.pem')).toBe('CA');
+  });
+
   const setting = (text: string) => (site: Site) => site.append('provisioner.yaml', text);
   test.each<[string, (site: Site) => unknown]>([
     ["has the site's certs/ca-key.pem", setting('attestation: {tpm: certs/ca-key.pem}')],
