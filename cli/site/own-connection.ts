@@ -1,20 +1,32 @@
 // Chooses the connection to the provisioner of a site's directory.
 
 import { existsSync } from 'node:fs';
+import { Contexts, type Environment } from '../../client/contexts.js';
+import { ignoreErrors } from '../../shared/errors.js';
 import type { ConnectionOptions } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
 import { contextOf } from './context.js';
+import { isOnKubernetes } from './layout.js';
 import { readSettings } from './settings.js';
 
-/** Ignores the current context, and trusts the site's own CA, so that the answer cannot come from another site. */
+/** Ignores the contexts of other directories, and trusts the site's own CA, so that the answer cannot come from another site. */
 export function connectionTo(site: string, options: ConnectionOptions, { env }: Terminal): ConnectionOptions {
   const own = contextOf(site);
   const settings = readSettings(site, 'provisioner');
   if (settings.get('tls.mode') === 'insecure')
     return { provisioner: own.provisioner, insecure: true, ...options };
   const tlsCa = existsSync(own.tls_ca) ? own.tls_ca : (settings.get('tls.ca') ?? own.tls_ca);
-  if (options.context !== undefined) return { tlsCa, ...options };
+  // Only its context knows how this machine reaches a cluster, as through a forwarded port.
+  const usesContext = isOnKubernetes(site) && selectedCa(env) === own.tls_ca;
+  if (options.context !== undefined || usesContext) return { tlsCa, ...options };
   const identity = !env.SLIPWAY_TLS_CERT &&
     existsSync(own.tls_key) && { tlsCert: own.tls_cert, tlsKey: own.tls_key };
   return { provisioner: env.SLIPWAY_PROVISIONER || own.provisioner, tlsCa, ...identity, ...options };
+}
+
+/** Returns the path of the CA in the selected context, if there is one. */
+function selectedCa(env: Environment): string | undefined {
+  const contexts = Contexts.of(env);
+  const name = env.SLIPWAY_CONTEXT?.trim() || contexts?.currentName();
+  return name === undefined ? undefined : ignoreErrors(() => contexts?.read(name).tls_ca);
 }

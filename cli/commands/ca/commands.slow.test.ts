@@ -117,6 +117,7 @@ test('status counts the nodes of each CA, and says why a node lacks the statemen
     { identity: 'retired', reason: 'NODE_RETIRED' },
     { identity: 'refused', reason: 'NODE_REFUSED' },
     { identity: 'stranger', reason: 'TOKEN_REVOKED' },
+    { identity: 'without-jwt', findings: [{ code: 'ISSUER_UNAVAILABLE' }] },
   ].map(NodeRecord.fromPartial);
   expect(caStatus(records, [statement(1, a, a, b)])).toMatchObject({
     statement: 1,

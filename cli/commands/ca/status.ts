@@ -56,9 +56,12 @@ const notAdmitted =
   /^(TOKEN_.*|TPM_.*|JOIN_.*|IDENTITY_NOT_ALLOWED|SECRET_MISMATCH|KEY_REQUIRED|KEY_MISMATCH)$/;
 
 /** Returns true for a retired or refused machine, which will never receive a new CA. */
-export function isRejected({ state, reason, confirmedAt }: NodeRecord): boolean {
+export function isRejected({ state, reason, confirmedAt, findings }: NodeRecord): boolean {
   if (reason === 'NODE_RETIRED' || reason === 'NODE_REFUSED') return true;
-  return confirmedAt === undefined && (state === NodeState.SHUT_DOWN || notAdmitted.test(reason));
+  if (confirmedAt !== undefined) return false;
+  // Any holder of a join token can cause this finding, and must not hold up a rotation.
+  const lacksJwt = findings.some(({ code }) => code === 'ISSUER_UNAVAILABLE');
+  return state === NodeState.SHUT_DOWN || notAdmitted.test(reason) || lacksJwt;
 }
 
 /** Returns the document of `--json`. Rejected machines do not count. */

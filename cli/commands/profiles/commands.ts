@@ -134,7 +134,10 @@ async function renderNode(name: string, options: RenderOptions, terminal: Termin
   try {
     const evaluation = evaluateProfiles(loaded.set, { identity, ...values });
     if (evaluation === undefined) {
-      const message = `no profile matches ${identity}; a run would call the helper, or defer the node if none is set`;
+      const needsRule = loaded.set.profiles.some(({ settings }) => settings.match.join !== undefined);
+      const hint =
+        needsRule && options.claims === undefined ? '. To give it a JWT, pass --join and --claims' : '';
+      const message = `no profile matches ${identity}; a run would call the helper, or defer the node if none is set${hint}`;
       throw new CommandError(message, { exitCode: exitCodes.notFound });
     }
     const document = renderedDocument(identity, evaluation);

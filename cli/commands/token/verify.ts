@@ -92,7 +92,9 @@ async function verify(
     const problem = node === undefined ? undefined : identityProblem(claims, node);
     if (problem !== undefined) throw new TrustError('CLAIM', problem);
     const scope = claims.identities === undefined ? '' : ` for ${claims.identities.join(', ')}`;
-    return `a provisioning token${scope}, ${endOf(claims.expiresAt)}`;
+    const kind =
+      claims.joinRule === undefined ? 'a provisioning token' : `a join token (rule ${claims.joinRule})`;
+    return `${kind}${scope}, ${endOf(claims.expiresAt)}`;
   }
   const { identity, expiresAt } = await verifyServerToken(text, key, now);
   if (node !== undefined && node.toLowerCase() !== identity.toLowerCase()) {

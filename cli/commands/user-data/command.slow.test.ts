@@ -15,18 +15,22 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { Contexts } from '../../../client/contexts.js';
 import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { LocalIssuer } from '../../../test/support/issuers/local.js';
 import { encodings } from '../../../test/support/text-encodings.js';
+import { saveContext } from '../../connection/context-store.js';
+import { freePorts } from '../../demo/launch/ports.js';
 
 const archive = '!<arch>\nthe package';
 const sha256 = createHash('sha256').update(archive).digest('hex');
 
-async function newSite() {
+async function newSite(initFlags = ['--host', 'site.example.net']) {
   const root = testFolder();
   const directory = join(root, `Ann's site`);
   const env = { HOME: root };
-  await slipway(['init', directory, '--host', 'site.example.net'], { env });
+  await slipway(['init', directory, ...initFlags], { env });
   const write = (name: string, content: string | Buffer) => {
     writeFileSync(join(root, name), content, { mode: 0o755 });
     return join(root, name);
@@ -53,6 +57,50 @@ async function startServer() {
   onTestFinished(() => void server.close());
   return { requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
+
+describe('slipway user-data --join', () => {
+  async function siteWithRule(...initFlags: string[]) {
+    const site = await newSite(['--host', '127.0.0.1', ...initFlags]);
+    const address = `127.0.0.1:${(await freePorts(['api'])).api}`;
+    const file = join(site.directory, 'provisioner.yaml');
+    const rule = new LocalIssuer().rule(join(site.root, 'keys.json'));
+    writeFileSync(file, stringify({ ...parse(readFileSync(file, 'utf8')), listen: address, join: [rule] }));
+    const flags = ['--agent-config', site.write('join.yaml', 'join_command: get-jwt'), '--timeout', '1s'];
+    return { ...site, address, flags };
+  }
+
+  test("writes a lasting token for the rule's names, also if a single provisioner is stopped", async () => {
+    const { run, flags } = await siteWithRule();
+    const { out, err } = await run('--join', 'cloud', ...flags);
+    const claims = readProvisioningToken(contentOf(out).token);
+    expect(claims).toMatchObject({
+      joinRule: 'cloud',
+      identities: ['i-*'],
+      maxUses: undefined,
+      expiresAt: undefined,
+    });
+    expect(JSON.parse(claims.forHelperJson)).toMatchObject({ purpose: 'slipway_join', sub: 'slipway_join' });
+    expect(err).toContain('the provisioner does not answer');
+    expect(await run('--join', 'cloud')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('join_command'),
+    });
+    expect(await run('--join', 'db', ...flags)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('it has cloud'),
+    });
+  });
+
+  test('needs an answer from a site on Kubernetes, at the address in its context', async () => {
+    const { run, flags, root, address } = await siteWithRule('--kubernetes', '--context', 'k');
+    const contexts = Contexts.required({ HOME: root });
+    await saveContext(contexts, 'k', { ...contexts.read('k'), provisioner: address }, true);
+    expect(await run('--join', 'cloud', ...flags)).toMatchObject({
+      out: '',
+      err: expect.stringContaining(address),
+    });
+  });
+});
 
 describe('slipway user-data', () => {
   test.each(['cloud-config', 'shell'])(

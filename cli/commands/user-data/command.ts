@@ -170,12 +170,14 @@ async function printUserData(options: Options, source: TokenSource, terminal: Te
   if (output === '-') terminal.out(text);
   else await writePrivately(output, text);
 
-  const { expiresAt, fingerprint } = readProvisioningToken(token);
+  const { expiresAt, fingerprint, identities = [] } = readProvisioningToken(token);
   const expiry = expiresAt === undefined ? 'with no expiry' : `until ${formatUnixTime(expiresAt)}`;
   const nodes = terms.uses === undefined ? 'any number of nodes' : `at most ${count(terms.uses, 'node')}`;
   notify(`The token enrols ${nodes} in ${source.name}, ${expiry}.`);
   if (options.join !== undefined)
-    notify(`Each node also needs a JWT that satisfies the rule ${options.join}.`);
+    notify(
+      `Each node needs a JWT that satisfies the rule ${options.join}, and a name in ${identities.join(', ')}.`,
+    );
   notify(`Its fingerprint is ${fingerprint}.`);
   const offered = agentPackages.flatMap(({ name }) => (name ? `${name.architecture} ${name.format}` : []));
   if (offered.length > 0)

@@ -1,6 +1,7 @@
 // Defines a join rule, and the result of checking a machine's JWT against the rules.
 
 import type { Identity } from '../../../shared/model/identity.js';
+import { joinCommandTimeoutMs } from '../../../shared/trust/join.js';
 import type { ClaimConditions } from './claim-conditions.js';
 
 export interface JoinRuleSettings {
@@ -26,6 +27,9 @@ export interface VerifiedJoin {
 
 /** The claims that describe one JWT instead of its machine. */
 export const perJwtClaims: readonly string[] = ['aud', 'exp', 'nbf', 'iat', 'auth_time', 'jti'];
+
+/** The timeout of GetJoinJwt. It exceeds the agent's own limit, so that the agent's error arrives. */
+export const joinCallTimeoutMs: number = joinCommandTimeoutMs + 10_000;
 
 export const joinReasons = [
   'JOIN_JWT_MISSING',

@@ -55,7 +55,7 @@ test.each([
   [{ issuer: 'kubernetes' }, 'unless keys_url or keys_file is set'],
   [{ keys_url: 'http://issuer.example.net' }, 'http:// only on loopback'],
   [{ keys_url: valid.issuer, keys_file: 'k' }, 'got both'],
-  [{ keys_file: 'provisioner.yaml' }, 'is not a JSON Web Key Set'],
+  [{ keys_file: 'provisioner.yaml' }, 'is not a usable JSON Web Key Set'],
   [{ ca_file: 'provisioner.yaml' }, 'has no valid PEM certificate'],
   [{ identity: '{{ identity }}' }, 'the only variable is claims'],
   [{ identity: '{{ claims.id' }, 'join[0].identity'],

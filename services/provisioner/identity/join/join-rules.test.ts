@@ -142,7 +142,11 @@ test.each<[string, number, (url: string) => unknown]>([
   ['HTTP 302', 302, () => ({})],
   ['does not describe the issuer', 200, (url) => ({ issuer: 'other', jwks_uri: url })],
   ['has no https:// URL', 200, (url) => ({ issuer: url, jwks_uri: 'file:///keys.json' })],
-  ['is not a JSON Web Key Set', 200, (url) => ({ issuer: url, jwks_uri: url, keys: [] })],
+  [
+    'has no valid public key',
+    200,
+    (url) => ({ issuer: url, jwks_uri: url, keys: [{ ...issuer.jwk, x: 'AA' }] }),
+  ],
   ['symmetric key', 200, (url) => ({ issuer: url, jwks_uri: url, keys: [{ kty: 'oct', k: 'AA' }] })],
   ['cannot fetch', 200, () => 'x'.repeat(2 ** 21)],
 ])('reports an unusable reply of the issuer: %s', async (message, status, body) => {

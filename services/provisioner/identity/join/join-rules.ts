@@ -5,12 +5,7 @@ import { isMap } from '../../../../shared/config/freeze.js';
 import { ConfigError, type Problem } from '../../../../shared/config-error.js';
 import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import {
-  compactJwtPattern,
-  joinAudience,
-  joinCommandTimeoutMs,
-  maxJoinJwtBytes,
-} from '../../../../shared/trust/join.js';
+import { compactJwtPattern, joinAudience, maxJoinJwtBytes } from '../../../../shared/trust/join.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { parseJson, toPlain } from '../../configuration/helper/json.js';
 import type { Applicant } from '../../model/binding.js';
@@ -19,6 +14,7 @@ import {
   type JoinFailure,
   type JoinPolicy,
   type JoinRuleSettings,
+  joinCallTimeoutMs,
   perJwtClaims,
   type VerifiedJoin,
 } from '../../model/join.js';
@@ -36,9 +32,6 @@ export interface JoinRulesOptions {
 
 type Subject = Pick<Applicant, 'identity' | 'nodeKey'>;
 type JoiningAgent = Pick<NodeAgent, 'getJoinJwt'>;
-
-/** Longer than the agent's own limit, so that its error arrives. */
-const callTimeoutMs = joinCommandTimeoutMs + 10_000;
 
 export class JoinRules implements JoinPolicy {
   readonly #rules: readonly JoinRule[];
@@ -132,7 +125,7 @@ async function fetchJwt(
 ): Promise<Secret | JoinFailure> {
   const unsupported = missingJwt('the agent is too old to present one');
   try {
-    return (await agent.getJoinJwt?.(siteCas, { timeoutMs: callTimeoutMs, signal })) ?? unsupported;
+    return (await agent.getJoinJwt?.(siteCas, { timeoutMs: joinCallTimeoutMs, signal })) ?? unsupported;
   } catch (error) {
     if (!(error instanceof NodeCallError) || error.failure.kind !== 'STATUS') throw error;
     const { code, reason, message } = error.failure;

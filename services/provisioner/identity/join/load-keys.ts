@@ -1,13 +1,15 @@
 // Loads an issuer's public keys from a file, from a URL, or through OpenID Connect discovery.
 
+import { createPublicKey } from 'node:crypto';
 import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
-import { createLocalJWKSet, type JSONWebKeySet, type JWTVerifyGetKey } from 'jose';
+import { createLocalJWKSet, type JWTVerifyGetKey } from 'jose';
 import { z } from 'zod';
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { errorCode, ignoreErrors, messageOf } from '../../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
 import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
+import { parseJson, toPlain } from '../../configuration/helper/json.js';
 import { isSafeKeysUrl, type JoinRuleSettings } from '../../model/join.js';
 
 export type KeySource = Pick<JoinRuleSettings, 'issuer' | 'keys_url' | 'keys_file' | 'ca_file'>;
@@ -15,7 +17,7 @@ export type KeySource = Pick<JoinRuleSettings, 'issuer' | 'keys_url' | 'keys_fil
 const requestTimeoutMs = 5_000;
 const maxDocumentBytes = maxFileBytes.credential;
 
-const keySetSchema = z.object({ keys: z.array(z.looseObject({ kty: z.string() })).min(1) });
+const keySetSchema = z.object({ keys: z.array(z.looseObject({})) });
 const discoverySchema = z.object({ issuer: z.string(), jwks_uri: z.string() });
 
 /** @throws Error with the file or URL, but without its content */
@@ -45,13 +47,18 @@ function readFile(path: string): Promise<string> {
   });
 }
 
+/** Ignores the keys that it cannot read, as RFC 7517 recommends. */
 function parseKeySet(text: string, origin: string): JWTVerifyGetKey {
-  const keySet = ignoreErrors(() => keySetSchema.parse(JSON.parse(text)));
-  if (keySet === undefined)
-    throw new Error(`${origin} is not a JSON Web Key Set; expected {"keys": [...]} with at least one key`);
-  if (keySet.keys.some((key) => 'd' in key || 'k' in key))
-    throw new Error(`${origin} contains a private or symmetric key; expected only public keys`);
-  return createLocalJWKSet(keySet as JSONWebKeySet);
+  try {
+    const all = keySetSchema.safeParse(toPlain(parseJson(text))).data?.keys;
+    if (all === undefined) throw new Error('expected {"keys": [...]}');
+    if (all.some((key) => 'd' in key || 'k' in key)) throw new Error('it has a private or symmetric key');
+    const keys = all.filter((key) => ignoreErrors(() => createPublicKey({ key, format: 'jwk' })));
+    if (keys.length === 0) throw new Error('it has no valid public key');
+    return createLocalJWKSet({ keys });
+  } catch (cause) {
+    throw new Error(`${origin} is not a usable JSON Web Key Set: ${messageOf(cause)}`, { cause });
+  }
 }
 
 async function discoverKeysUrl(issuer: string, ca: string | undefined): Promise<string> {

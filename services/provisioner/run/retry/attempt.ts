@@ -18,7 +18,7 @@ export type Attempt<T> =
 export interface AttemptOptions {
   readonly step: StepName;
   /** Defaults to the step's main RPC. */
-  readonly rpc?: NodeRpc;
+  readonly rpc?: NodeRpc | undefined;
   readonly timeoutMs: number;
   /**
    * If true, interruptions do not abort the call, because its result would be unknown. A confirmation still

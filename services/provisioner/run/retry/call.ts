@@ -3,10 +3,13 @@
 import type { StepName } from '../../model/event.js';
 import type { CallFailure, CallLimits } from '../../model/node-agent.js';
 import type { Outcome } from '../../model/outcome.js';
+import type { NodeRpc } from '../../transport/node-client/node-client.js';
 import type { Reconciliation, StatusAnswer } from './reconcile.js';
 
 export interface NodeCall<T> {
   readonly step: StepName;
+  /** Default: the step's main RPC. */
+  readonly rpc?: NodeRpc;
   readonly maxAttempts: number;
   readonly timeoutMs: number;
   readonly attempt: (limits: CallLimits) => Promise<T>;

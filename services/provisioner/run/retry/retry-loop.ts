@@ -132,10 +132,10 @@ class RetryLoop<T> {
   }
 
   async #try(): Promise<CallResult<T> | undefined> {
-    const { step, timeoutMs, reconciler, attempt } = this.#call;
+    const { step, rpc, timeoutMs, reconciler, attempt } = this.#call;
     const hasEffects = reconciler !== undefined;
     this.#startedAt = this.#run.clock.monotonic();
-    const answer = await attemptOnce(this.#run, { step, timeoutMs, hasEffects }, attempt);
+    const answer = await attemptOnce(this.#run, { step, rpc, timeoutMs, hasEffects }, attempt);
     switch (answer.kind) {
       case 'ABORTED':
         return undefined;

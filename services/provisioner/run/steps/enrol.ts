@@ -3,11 +3,17 @@
 
 import { type Applicant, proofOutdated, type Rejection } from '../../model/binding.js';
 import type { StepName } from '../../model/event.js';
+import { joinCallTimeoutMs } from '../../model/join.js';
 import { isProofDue, maxProofs } from '../../model/run-bindings.js';
 import { attestationTimeoutMs } from '../../model/tpm.js';
 import { callNode } from '../retry/retry-loop.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
 import { recheckToken } from '../token-check.js';
+
+const proofCalls = {
+  JWT_DUE: { rpc: 'GetJoinJwt', timeoutMs: joinCallTimeoutMs },
+  ATTESTATION_DUE: { rpc: 'ActivateCredential', timeoutMs: attestationTimeoutMs },
+} as const;
 
 /** Returns true if the site uses the key of the run's node. */
 export function usesNodeKey({ node }: RunContext): boolean {
@@ -30,7 +36,7 @@ export async function enrol(run: RunContext, maxAttempts: number): Promise<StepR
     const proved = await callNode(run, {
       step: 'ENROL',
       maxAttempts,
-      timeoutMs: attestationTimeoutMs,
+      ...proofCalls[due.kind],
       fenced: false,
       attempt: (limits) =>
         bindings.prove(due, { agent: run.agent, applicant, runId: run.session.runId }, limits),
