@@ -57,6 +57,7 @@ const table = {
   gitignore: adopted(file('.gitignore', 'host', 'public', isText, 'kept')),
   compose: file('docker-compose.yml', 'host', 'public', isText, 'merged'),
   composeEnv: adopted(file('.env', 'host', 'public', isText, 'merged')),
+  kubernetesMarker: adopted(file('on-kubernetes.txt', 'host', 'public', isText, 'kept')),
   helmValues: adopted(file('helm-values.yaml', 'host', 'public', isText, 'kept')),
   dashboardToken: adopted(file('dashboard.token', 'host', 'secret', isText, 'kept')),
 

@@ -44,7 +44,7 @@ export function isSite(directory: string): boolean {
 
 /** Returns true if the site's services run from the Helm chart, so that neither they nor the store are on this host. */
 export function isOnKubernetes(directory: string): boolean {
-  return layoutOf(directory) === 'flat' && existsSync(join(directory, sitePaths.helmValues));
+  return layoutOf(directory) === 'flat' && existsSync(join(directory, sitePaths.kubernetesMarker));
 }
 
 /** The directory from which the systemd units and the containers read their settings. */

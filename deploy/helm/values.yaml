@@ -10,16 +10,18 @@ image:
   # The names of Secrets.
   pullSecrets: []
 
-# The site's address: port 7410 for nodes, and 7412 and 7420 for operators.
+# The site's address: port 7410 for nodes, and 7412 and 7420 for operators. It also takes loadBalancerClass.
 service:
   type: ClusterIP
+  # ClientIP suits several discovery pods, but some load balancers refuse it.
+  sessionAffinity: None
   annotations: {}
   loadBalancerSourceRanges: []
 
 # Use "::" if pods have IPv6 addresses.
 listenHost: 0.0.0.0
 
-# Set these to null if the cluster assigns the IDs.
+# Set these to null only if the cluster assigns the IDs, because pods read their keys through fsGroup.
 podSecurityContext:
   runAsUser: 1000
   runAsGroup: 1000
@@ -39,8 +41,8 @@ postgres:
 # Stops the services, and leaves one idle pod for "slipway kubernetes load-store".
 restore: false
 
-# Each of the three components also takes image (a whole reference), podAnnotations, nodeSelector, tolerations,
-# affinity, extraEnv, extraVolumes and extraVolumeMounts.
+# Each of the three components also takes image (a whole reference), podLabels, podAnnotations, nodeSelector, tolerations,
+# affinity, priorityClassName, serviceAccountName, terminationGracePeriodSeconds, extraEnv, extraVolumes and extraVolumeMounts.
 discovery:
   # More than one needs a load balancer that sends each node to the same pod every time.
   replicas: 1

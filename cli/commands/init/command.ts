@@ -148,8 +148,9 @@ function connectionSteps(context: SiteContext, saved: SavedContext | undefined):
 
 function nextSteps(directory: string, network: SiteNetwork, connection: string, runtime: Runtime): string {
   const path = (name: string) => shellWord(siteFile(directory, name));
+  const reach = runtime === 'kubernetes' ? 'has a loopback address as its host' : 'listens on loopback only';
   const otherMachines = network.isLoopback
-    ? 'This site listens on loopback only. To provision other machines, create a site with a --host that they can reach.'
+    ? `This site ${reach}. To provision other machines, create a site with a --host that they can reach.`
     : `To provision another machine, boot it with user data that has a limited token. Add --package-url if its image lacks the agent:
 
   slipway user-data --site ${shellWord(directory)}

@@ -118,6 +118,17 @@ describe('slipway kubernetes secrets', () => {
     expect(files.get('slipway-provisioner/issuer_ca.pem')).toBe('CA');
   });
 
+  test("includes a helper's script that has a relative path", async () => {
+    const { site, read } = await newSite();
+    writeFileSync(
+      join(site, 'provisioner.yaml'),
+      read('provisioner.yaml').replace(/^helper: .*/m, 'helper: sh helper.sh'),
+    );
+    const { files, settings } = await printed(site);
+    expect(settings.helper).toContain('/etc/slipway/provisioner/helper.sh');
+    expect(files.get('slipway-provisioner/helper.sh')).toBe(read('helper.sh'));
+  });
+
   const setting = (text: string) => (site: Site) => site.append('provisioner.yaml', text);
   test.each<[string, (site: Site) => unknown]>([
     ["has the site's certs/ca-key.pem", setting('attestation: {tpm: certs/ca-key.pem}')],
@@ -145,7 +156,7 @@ describe('slipway kubernetes secrets', () => {
       ({ site, read }) =>
         writeFileSync(join(site, 'provisioner.yaml'), read('provisioner.yaml').replace('publish: true', '')),
     ],
-    ['not a site for Kubernetes', ({ site }) => rmSync(join(site, 'helm-values.yaml'))],
+    ['not a site for Kubernetes', ({ site }) => rmSync(join(site, 'on-kubernetes.txt'))],
   ])('prints nothing, and reports: %s', async (message, change) => {
     const created = await newSite();
     await change(created);
@@ -187,6 +198,13 @@ describe('a site on Kubernetes', () => {
     expect(existsSync(file)).toBe(false);
   });
 
+  test('is not restored from a site that does not publish its profiles', async () => {
+    const { file } = await backUpStopped((await newSite('--no-context')).site);
+    const moved = testFolder();
+    expect((await slipway(['restore', file, moved, '--kubernetes'])).err).toContain('does not publish');
+    expect(readdirSync(moved)).toEqual([]);
+  });
+
   test('moves in and out by a restore, and not by init', async () => {
     const { site, append } = await newSite('--publish');
     append('provisioner.yaml', 'cluster: {name: one, lease: 5s}\n');
@@ -202,7 +220,7 @@ describe('a site on Kubernetes', () => {
     expect(err).toContain('do not hold the store');
     expect((await slipway(['restore', file, moved, '--compose', '--force'])).code).toBe(0);
     expect(isOnKubernetes(moved)).toBe(false);
-    expect(existsSync(join(moved, 'helm-values.yaml'))).toBe(false);
+    expect(existsSync(join(moved, 'on-kubernetes.txt'))).toBe(false);
   });
 });
 

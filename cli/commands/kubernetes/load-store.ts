@@ -39,7 +39,9 @@ export function defineLoadStore(kubernetes: Command, terminal: Terminal): void {
         cancelOnStop(output, shown, (progress) => loadInput(target, force === true, output, progress)),
       );
       if (loaded?.replaced !== undefined) terminal.out(`The replaced store is kept in ${loaded.replaced}.\n`);
-      terminal.out('Loaded the store. To start the site, upgrade the release with restore=false.\n');
+      terminal.out(
+        'Loaded the store. To start the site, delete pending-restore, apply the Secrets again, and upgrade the release with restore=false.\n',
+      );
     });
 }
 

@@ -35,6 +35,6 @@ export function defineSecrets(kubernetes: Command, terminal: Terminal): void {
 function parseRelease(text: string): string {
   if (/^[a-z][a-z0-9-]{0,39}(?<!-)$/.test(text)) return text;
   throw new InvalidArgumentError(
-    'Expected at most 40 small letters, digits and inner hyphens, starting with a letter.',
+    'Expected at most 40 lower-case letters, digits and inner hyphens, starting with a letter.',
   );
 }

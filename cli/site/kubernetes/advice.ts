@@ -18,13 +18,16 @@ export function installCommands(site: string): string[] {
 export function restoreCommands(site: string): string[] {
   const snapshot = join(pendingRestoreFolder, pendingFiles.snapshot);
   return [
-    "# These commands use kubectl's current namespace, and the release slipway.",
+    "# These commands stop and replace the release slipway in kubectl's current namespace.",
+    `# First check image.registry and postgres.secret in ${sitePaths.helmValues}.`,
     `cd ${quoteWord(site)}`,
     `${helmUpgrade()} --set restore=true`,
     applySecrets,
     'kubectl rollout status statefulset/slipway-provisioner',
     `kubectl exec -i slipway-provisioner-0 -- slipway kubernetes load-store <${snapshot} &&`,
-    `  rm -r ${pendingRestoreFolder} && ${helmUpgrade()}`,
+    `  rm -r ${pendingRestoreFolder} &&`,
+    `  ${applySecrets} &&`,
+    `  ${helmUpgrade()}`,
   ];
 }
 

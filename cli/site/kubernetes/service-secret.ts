@@ -1,10 +1,11 @@
 // Builds a service's Secret: its settings, rewritten for the pod, and the site's files that they name.
 
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { stringify } from 'yaml';
 import { readConfigFile } from '../../../shared/config/config-file.js';
 import { resolvePaths } from '../../../shared/config/paths.js';
+import { ignoreErrors } from '../../../shared/errors.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { type Service, siteFiles, sitePaths } from '../file-table.js';
 import { systemDirectory } from '../layout.js';
@@ -47,7 +48,9 @@ export function serviceSecret(
   const mounted = resolvePaths(settings, settingsSchemas[service], context);
   const file = new SettingsFile(service, stringify(mounted), systemDirectory, 'flat');
   file.useContainer();
-  file.moveHelper((word) => (word.startsWith('/') ? mount(resolve(word), 'helper') : word));
+  const isPath = (word: string) =>
+    word.startsWith('/') || ignoreErrors(() => statSync(join(site, word)).isFile());
+  file.moveHelper((word) => (isPath(word) ? mount(resolve(site, word), 'helper') : word));
   secret.add(sitePaths[service], path, String(file));
 
   // No setting names the approvals. The provisioner looks for them beside the CAs' keys.

@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
 import { loadSettingsOnly, pendingRestoreFolder } from '../../../services/provisioner/config.js';
 import { CommandError } from '../../command-error.js';
-import { services, sitePaths } from '../file-table.js';
+import { sitePaths } from '../file-table.js';
 import { isOnKubernetes } from '../layout.js';
 import { profileSecrets } from './profile-secrets.js';
 import { SecretContent } from './secret-content.js';
@@ -18,15 +18,21 @@ const dashboardFiles = [
   sitePaths.dashboardToken,
 ];
 
+const storeNotLoaded = `the Secrets do not hold the store in ${pendingRestoreFolder}, so the provisioner does not start. With restore=true, run "slipway kubernetes load-store". Then delete that directory, and apply the Secrets again`;
+
 /** Returns the Secrets by the part of their names that follows the release. @throws CommandError, ConfigError */
 export function siteSecrets(site: string, warn: (message: string) => void): Map<string, SecretContent> {
   checkSite(site);
-  if (existsSync(join(site, pendingRestoreFolder)))
-    warn(
-      `the Secrets do not hold the store in ${pendingRestoreFolder}. Keep the chart at restore=true until "slipway kubernetes load-store" has loaded it, and then delete that directory`,
-    );
+  const provisioner = serviceSecret(site, 'provisioner', warn);
+  const pending = join(site, pendingRestoreFolder);
+  if (existsSync(pending)) {
+    warn(storeNotLoaded);
+    // The chart's init container prints this key, and fails while it exists.
+    provisioner.add('store-not-loaded', pending, `${storeNotLoaded}\n`);
+  }
   return new Map([
-    ...services.map((service) => [service, serviceSecret(site, service, warn)] as const),
+    ['discovery', serviceSecret(site, 'discovery', warn)],
+    ['provisioner', provisioner],
     ['dashboard', dashboardSecret(site, warn)],
     ...profileSecrets(site, warn),
   ]);
@@ -36,7 +42,7 @@ export function siteSecrets(site: string, warn: (message: string) => void): Map<
 function checkSite(site: string): void {
   if (!isOnKubernetes(site))
     throw new CommandError(
-      `${site} is not a site for Kubernetes, which has a ${sitePaths.helmValues}. Create one with "slipway init --kubernetes", or move this one with "slipway backup" and "slipway restore --kubernetes".`,
+      `${site} is not a site for Kubernetes. Create one with "slipway init --kubernetes", or move this one with "slipway backup" and "slipway restore --kubernetes".`,
     );
   loadDiscoveryConfig({ file: join(site, sitePaths.discovery), env: {} });
   const file = join(site, sitePaths.provisioner);

@@ -32,8 +32,8 @@ import { isOnKubernetes, isSite, layoutOf, placeOf, siteFile } from '../layout.j
 import { adoptProject } from '../runtime/compose-project.js';
 import { createKubernetesFiles } from '../runtime/kubernetes.js';
 import type { Runtime } from '../runtime/runtime.js';
+import { isPublishing } from '../settings.js';
 import { FileSwap } from './file-swap.js';
-import { setAside } from './move-files.js';
 import { keepNewerCas, type NewerCas } from './newer-cas.js';
 import { relocateSite } from './relocate.js';
 import {
@@ -188,6 +188,10 @@ async function stageFiles(
     throw new UsageError(
       `--cluster-url-file and --no-cluster do not apply on Kubernetes; choose the store with postgres.secret in ${sitePaths.helmValues}`,
     );
+  if (runtime === 'kubernetes' && !isPublishing(staged))
+    throw new CommandError(
+      `cannot restore ${file} to Kubernetes: its site does not publish its profiles. See "Switch a site" in docs/guides/publish-profiles.md, and then take a new backup.`,
+    );
   keepOwnFiles(site, staged);
   const { place, unmounted } = await relocateSite(staged, { from, to: site, runtime });
   for (const name of unmounted)
@@ -201,7 +205,7 @@ async function stageFiles(
   // The staged site may have gained provisioner/ only now.
   if (runtime === 'compose') keepOwnFiles(site, staged);
   if (runtime === 'kubernetes') await createKubernetesFiles(staged);
-  else setAside(staged, sitePaths.helmValues);
+  else rmSync(join(staged, sitePaths.kubernetesMarker), { force: true });
   const readers = new Map<string, readonly Service[]>();
   for (const entry of [...directories, ...files]) {
     const name = relative(archivePaths.site, entry.path);

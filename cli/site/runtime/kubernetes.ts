@@ -7,19 +7,23 @@ import { writeAtomically } from '../../files/write.js';
 import { sitePaths } from '../file-table.js';
 
 const values = `# The values for Slipway's Helm chart. See docs/guides/deploy-on-kubernetes.md in the Slipway package.
-# Keep this file here: commands recognise by it that the site and its store are in a cluster.
 
 image:
   # The registry and path to which you have pushed the images.
   registry: ""
 service:
+  # In a cloud, this address is usually public. See service.annotations and service.loadBalancerSourceRanges.
   type: LoadBalancer
 `;
+
+const marker =
+  'This file marks the site as running on Kubernetes, so that commands do not look for its store here.\n';
 
 /** Keeps the files that exist. */
 export async function createKubernetesFiles(site: string): Promise<void> {
   const token = `${randomBytes(32).toString('hex')}\n`;
   const files = [
+    { path: join(site, sitePaths.kubernetesMarker), text: marker, isPrivate: false },
     { path: join(site, sitePaths.helmValues), text: values, isPrivate: false },
     { path: join(site, sitePaths.dashboardToken), text: token, isPrivate: true },
   ];

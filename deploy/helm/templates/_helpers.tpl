@@ -19,7 +19,8 @@ labels:
 
 {{- define "slipway.podMetadata" -}}
 labels:
-  {{- include "slipway.selector" . | nindent 2 }}
+  {{- $own := (get .root.Values .component).podLabels | default dict }}
+  {{- merge (include "slipway.selector" . | fromYaml) $own | toYaml | nindent 2 }}
 {{- with (get .root.Values .component).podAnnotations }}
 annotations:
   {{- toYaml . | nindent 2 }}
@@ -47,7 +48,7 @@ imagePullSecrets:
   - name: {{ quote . }}
   {{- end }}
 {{- end }}
-{{- with pick (get .root.Values .component) "nodeSelector" "tolerations" "affinity" }}
+{{- with pick (get .root.Values .component) "nodeSelector" "tolerations" "affinity" "priorityClassName" "serviceAccountName" "terminationGracePeriodSeconds" }}
 {{ toYaml . }}
 {{- end }}
 {{- end }}

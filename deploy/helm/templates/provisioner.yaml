@@ -6,6 +6,8 @@ metadata:
   {{- include "slipway.metadata" $this | nindent 2 }}
 spec:
   clusterIP: None
+  # The dashboard and Prometheus must still show why a provisioner is not ready.
+  publishNotReadyAddresses: true
   ports:
     - {name: provisioner, port: 7420, targetPort: provisioner}
     - {name: monitor, port: 7421, targetPort: monitor}
@@ -29,6 +31,31 @@ spec:
       {{- include "slipway.podMetadata" $this | nindent 6 }}
     spec:
       {{- include "slipway.pod" $this | nindent 6 }}
+      {{- if not .Values.restore }}
+      # A provisioner with the site's keys and an empty store would give every name away.
+      initContainers:
+        - name: check-store
+          {{- include "slipway.container" $this | nindent 10 }}
+          command:
+            - sh
+            - -c
+            - |
+              if [ -e /etc/slipway/provisioner/store-not-loaded ]; then
+                cat /etc/slipway/provisioner/store-not-loaded
+                exit 1
+              fi
+              {{- if not .Values.postgres.secret }}
+              if [ "${POD_NAME##*-}" != 0 ]; then
+                echo "Several provisioners need postgres.secret. Scale the StatefulSet back to 1."
+                exit 1
+              fi
+              {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+          volumeMounts:
+            - {name: site, mountPath: /etc/slipway/provisioner, readOnly: true}
+      {{- end }}
       containers:
         - name: provisioner
           {{- include "slipway.container" $this | nindent 10 }}
@@ -82,7 +109,7 @@ spec:
           emptyDir: {}
         {{- end }}
   {{- if not .Values.postgres.secret }}
-  # The claim outlives the release. This field is immutable, so an upgrade cannot switch to an empty store.
+  # The claim outlives the release. This field is immutable, so an upgrade cannot switch between a volume and PostgreSQL.
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -13,8 +13,8 @@ spec:
   {{- with .Values.service.loadBalancerSourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}
-  {{- if gt (int .Values.discovery.replicas) 1 }}
-  sessionAffinity: ClientIP
+  {{- with pick .Values.service "sessionAffinity" "loadBalancerClass" }}
+  {{- toYaml . | nindent 2 }}
   {{- end }}
   selector:
     {{- include "slipway.selector" $this | nindent 4 }}

@@ -94,10 +94,20 @@ describe.skipIf(!hasKubernetes)('the chart on an API server', () => {
   }, async () => {
     const operator = await restrictedSite({
       postgres: { secret: 'db' },
-      provisioner: { replicas: 3, nodeSelector: { disk: 'ssd' }, podAnnotations: { team: 'ops' } },
+      provisioner: {
+        replicas: 3,
+        nodeSelector: { disk: 'ssd' },
+        podAnnotations: { team: 'ops' },
+        podLabels: { team: 'ops' },
+        terminationGracePeriodSeconds: 90,
+      },
       podSecurityContext: { runAsUser: 1_000_680_000, runAsGroup: null },
       image: { pullSecrets: ['registry'] },
-      service: { type: 'LoadBalancer', loadBalancerSourceRanges: ['192.0.2.0/24'] },
+      service: {
+        type: 'LoadBalancer',
+        loadBalancerClass: 'example.net/lb',
+        loadBalancerSourceRanges: ['192.0.2.0/24'],
+      },
       listenHost: '::',
     });
     await operator.run(`kubectl create secret generic db --from-literal=url=postgres://db/slipway
@@ -106,6 +116,7 @@ describe.skipIf(!hasKubernetes)('the chart on an API server', () => {
         helm install $name "$CHART" -f helm-values.yaml
       done`);
     expect((await expectAdmitted(operator)).map(({ spec }) => spec.replicas)).toEqual([1, 1, 3, 3]);
+    expect(await operator.list('poddisruptionbudgets')).toHaveLength(2);
   });
 
   test('accepts Secrets near the limit, and drops the files that the site has lost', {

@@ -65,11 +65,11 @@ export class DockerCluster {
       const ip = `${subnet}.${this.#lastAddress}`;
       const directory = join(this.#workstation.home, metadata.namespace);
       const pod = new Pod(spec.template, { name, network: this.#network, ip, directory });
-      this.#pods.set(name, pod);
       await pod.start(
         secrets,
         services.flatMap((service) => serviceFlags(service, pod)),
       );
+      this.#pods.set(name, pod);
     }
     for (const pod of this.#pods.values()) await pod.probe();
   }

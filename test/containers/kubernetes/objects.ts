@@ -46,6 +46,7 @@ export interface SecretSource {
 export interface PodTemplate {
   readonly metadata: { readonly labels: Strings };
   readonly spec: {
+    readonly initContainers?: readonly Container[];
     readonly containers: readonly [Container];
     readonly volumes: readonly { name: string; secret?: SecretSource; hostPath?: { path: string } }[];
     readonly securityContext: Readonly<Record<'runAsUser' | 'runAsGroup' | 'fsGroup', number>>;

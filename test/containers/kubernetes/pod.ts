@@ -38,15 +38,18 @@ export class Pod {
     this.#ownVolumes = mkdtempSync(join(placement.directory, 'pod-'));
   }
 
-  /** @param networkFlags Docker's flags for the Services that select this pod */
+  /**
+   * @param networkFlags Docker's flags for the Services that select this pod
+   * @throws Error with the property `stdout` if an init container fails
+   */
   async start(secrets: readonly Secret[], networkFlags: readonly string[]): Promise<void> {
-    const { image, command: [program, ...words] = [], args = [] } = this.#container;
     const { network, ip, name } = this.#placement;
-    const flags = [`--name=${this.id}`, `--hostname=${name}`, `--network=${network}`, `--ip=${ip}`];
-    flags.push(...networkFlags, ...this.#securityFlags(), ...this.#envFlags(), ...this.#createMounts());
-    if (program !== undefined) flags.push(`--entrypoint=${program}`);
+    const main = this.#runArguments(this.#container);
     this.refresh(secrets);
-    await docker('run', '--detach', '--no-healthcheck', '--pull=never', ...flags, image, ...words, ...args);
+    for (const container of this.template.spec.initContainers ?? [])
+      await docker('run', '--rm', '--network=none', ...this.#runArguments(container));
+    const flags = [`--name=${this.id}`, `--hostname=${name}`, `--network=${network}`, `--ip=${ip}`];
+    await docker('run', '--detach', ...flags, ...networkFlags, ...main);
   }
 
   /** Updates the Secret volumes. */
@@ -86,10 +89,21 @@ export class Pod {
     await docker('rm', '--volumes', this.id);
   }
 
-  #securityFlags(): string[] {
+  /** Also creates the container's volumes. */
+  #runArguments(container: Container): string[] {
+    const { image, command: [program, ...words] = [], args = [] } = container;
+    const flags = [
+      ...this.#securityFlags(container),
+      ...this.#envFlags(container),
+      ...this.#createMounts(container),
+    ];
+    if (program !== undefined) flags.push(`--entrypoint=${program}`);
+    return ['--no-healthcheck', '--pull=never', ...flags, image, ...words, ...args];
+  }
+
+  #securityFlags({ securityContext }: Container): string[] {
     const { securityContext: pod, shareProcessNamespace = false } = this.template.spec;
-    const { readOnlyRootFilesystem, allowPrivilegeEscalation, capabilities } =
-      this.#container.securityContext;
+    const { readOnlyRootFilesystem, allowPrivilegeEscalation, capabilities } = securityContext;
     return [
       `--user=${pod.runAsUser}:${pod.runAsGroup}`,
       `--group-add=${pod.fsGroup}`,
@@ -100,20 +114,19 @@ export class Pod {
     ];
   }
 
-  #envFlags(): string[] {
+  #envFlags({ env }: Container): string[] {
     const fields: Record<string, string> = {
       'metadata.name': this.#placement.name,
       'status.podIP': this.#placement.ip,
     };
-    return this.#container.env.map(
+    return env.map(
       ({ name, value, valueFrom }) =>
         `--env=${name}=${valueFrom ? fields[valueFrom.fieldRef.fieldPath] : value}`,
     );
   }
 
-  #createMounts(): string[] {
+  #createMounts({ volumeMounts }: Container): string[] {
     const { volumes, securityContext } = this.template.spec;
-    const { volumeMounts } = this.#container;
     return volumeMounts.map(({ name, mountPath }) => {
       createVolume(this.#pathOf(name), securityContext.fsGroup);
       // The kubelet creates the mount points inside a read-only volume.

@@ -44,6 +44,16 @@ async function loseSite(site: RunningSite): Promise<void> {
   expect(statSync(join(operator.site, 'pending-restore/store.jsonl')).size).toBeGreaterThan(2 ** 20);
 }
 
+/** Runs commands that would give a provisioner an empty store. */
+async function expectNoStart(
+  { operator, cluster }: RunningSite,
+  script: string,
+  message: string,
+): Promise<void> {
+  await operator.run(script);
+  await expect(cluster.sync()).rejects.toMatchObject({ stdout: expect.stringContaining(message) });
+}
+
 async function expectRenewals(site: RunningSite): Promise<void> {
   const serials = nodes.map((name) => site.certificate(name).serialNumber);
   site.clock.advance(9 * 3_600_000);
@@ -83,7 +93,14 @@ describe.skipIf(!canRun)("the chart's pods", () => {
     await expect.poll(() => site.read('without-profile', 'hello.txt'), patiently).toContain('provisioned');
     await site.switchOff('without-profile');
 
+    await expectNoStart(
+      site,
+      'kubectl scale statefulset/slipway-provisioner --replicas=2',
+      'need postgres.secret',
+    );
+
     await loseSite(site);
+    await expectNoStart(site, guide('helm install'), 'do not hold the store');
     await site.loadStore();
     await expectRenewals(site);
   });
