@@ -11,8 +11,8 @@ import { expandHome } from '../../../shared/files/home.js';
 import { decodeText } from '../../../shared/files/text-file.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { CommandError, UsageError } from '../../command-error.js';
+import { type Checksum, parseChecksums } from '../../files/checksum-list.js';
 import type { Terminal } from '../../terminal.js';
-import { type Checksum, parseChecksums } from './checksum-list.js';
 import { describeSource, packageHash, readSource } from './package-hash.js';
 
 export interface AgentPackage {
