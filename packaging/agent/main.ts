@@ -33,7 +33,7 @@ const unpacked = mkdtempSync(join(tmpdir(), 'slipway-node-'));
 
 try {
   const runtimes = options.pinnedNode
-    ? pinnedRuntimes(unpacked, process.env)
+    ? pinnedRuntimes(unpacked, process.env, notify)
     : [inspectRuntime(options.node, options.nodeLicense)];
   const hasRpmbuild = isInstalled('rpmbuild');
   for (const runtime of runtimes) {
