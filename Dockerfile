@@ -17,7 +17,7 @@ COPY shared shared
 COPY client client
 COPY services services
 COPY cli cli
-COPY packaging/dashboard.ts packaging/dashboard.ts
+COPY packaging/dashboard.ts packaging/dashboard-packages.ts packaging/
 RUN npm run build
 
 FROM node:24-bookworm-slim AS runtime

@@ -2,11 +2,12 @@
 
 import { readFileSync } from 'node:fs';
 import { build } from 'esbuild';
+import { dashboardPackages } from './dashboard-packages.js';
 
 const source = 'cli/ui/web';
 
-/** The bundle contains these packages, whose licences require their notices in every copy. */
-const notices = ['preact', 'uplot'].map(
+/** The licences of the bundled packages require their notices in every copy. */
+const notices = dashboardPackages.map(
   (name) => `/*! ${name}\n\n${readFileSync(`node_modules/${name}/LICENSE`, 'utf8').trim()}\n*/`,
 );
 

@@ -1,33 +1,17 @@
 // Installs the npm package outside the checkout, as users do. It tests HEAD, so commit your changes first.
 
-import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { projectRoot } from '../../cli/files/project-root.js';
+import { run } from '../support/user-shell.js';
 import { expectEveryEvent, expectLightImport } from './client-consumer.js';
 
 const workspace = mkdtempSync(join(tmpdir(), 'slipway-package-'));
 const clone = join(workspace, 'clone');
 const untrackedFiles = ['provisioner.yaml', 'site.seed', 'docs/node.jwt', 'examples/helpers/secrets.yaml'];
-
-/** The environment of a user's shell: without the variables and PATH entries that `npm run` adds. */
-const env = {
-  ...Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => !/^(npm_|INIT_CWD$|NODE_ENV$)/.test(name)),
-  ),
-  PATH: process.env.PATH?.split(':')
-    .filter((entry) => !entry.includes('node_modules'))
-    .join(':'),
-  npm_config_prefer_offline: 'true',
-};
-
-async function run(cwd: string, program: string, ...args: string[]): Promise<string> {
-  return (await promisify(execFile)(program, args, { cwd, env })).stdout;
-}
 
 let tarball: string;
 let packedFiles: string[];

@@ -1,0 +1,38 @@
+// Builds releases from the repository's history, for the tests that install them.
+
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { projectRoot } from '../../cli/files/project-root.js';
+import { pinnedNodeEnv } from './pinned-node.js';
+import { run } from './user-shell.js';
+
+/** An untracked file in the clone that `releaseFolder` builds. `npm pack` alone would include it. */
+export const untrackedPage = 'docs/private-notes.md';
+
+/** Clones the repository at a commit, into an empty or missing directory. */
+export async function cloneAt(commit: string, directory: string): Promise<void> {
+  await run(projectRoot(), 'git', 'clone', '--quiet', '--no-checkout', '.', directory);
+  await run(directory, 'git', 'checkout', '--quiet', commit);
+}
+
+/** Returns the output of `npm run release` in a new clone of HEAD. Test files share it, so they must not change it. */
+export async function releaseFolder(): Promise<string> {
+  const commit = (await run(projectRoot(), 'git', 'rev-parse', 'HEAD')).trim();
+  const cache = join(projectRoot(), 'node_modules/.cache/slipway-release');
+  const folder = join(cache, commit);
+  // The build moves this file into place last.
+  if (existsSync(join(folder, 'SHA256SUMS'))) return folder;
+
+  rmSync(cache, { recursive: true, force: true });
+  const clone = mkdtempSync(join(tmpdir(), 'slipway-clone-'));
+  try {
+    await cloneAt(commit, clone);
+    writeFileSync(join(clone, untrackedPage), 'secret');
+    const variables = Object.entries(await pinnedNodeEnv()).map((entry) => entry.join('='));
+    await run(clone, 'env', ...variables, 'npm', 'run', 'release', '--', '--out', folder);
+  } finally {
+    rmSync(clone, { recursive: true, force: true });
+  }
+  return folder;
+}
