@@ -1,0 +1,83 @@
+// Lints the GitHub workflows, and tests .ci/publish with stand-ins for gh and docker that record their calls.
+
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { projectRoot } from '../../cli/files/project-root.js';
+import { sha256 } from '../../packaging/agent/checksums.js';
+import { testFolder } from '../support/fakes/fake-terminal.js';
+import { run } from '../support/user-shell.js';
+import { lacks } from './agent-build.js';
+
+test.skipIf(lacks('actionlint', 'shellcheck'))(
+  'the workflows and their scripts pass actionlint and shellcheck',
+  async () => {
+    const findings = (program: string, ...args: string[]) =>
+      run(projectRoot(), program, ...args).catch((error) => `${error}${error.stdout}`);
+    expect(await findings('actionlint')).toBe('');
+    expect(await findings('shellcheck', '.ci/run', '.ci/publish', 'packaging/release/build.sh')).toBe('');
+  },
+);
+
+function repository(heading = '1.2.0') {
+  const root = testFolder();
+  const write = (path: string, text: string) => writeFileSync(join(root, path), text, { mode: 0o755 });
+  cpSync(join(projectRoot(), '.ci'), join(root, '.ci'), { recursive: true });
+  for (const directory of ['bin', 'release']) mkdirSync(join(root, directory));
+  write('package.json', '{ "version": "1.2.0" }');
+  write(
+    'CHANGELOG.md',
+    `# Changelog\n## ${heading}\n### New\n[a](docs/a.md#b) [c](https://c.example)\n## 1.1.0\nOld\n`,
+  );
+  write('release/slipway-1.2.0.tgz', 'package');
+  write('release/SHA256SUMS', `${sha256(Buffer.from('package'))}  slipway-1.2.0.tgz\n`);
+  write('calls', '');
+  write('bin/gh', '#!/bin/sh\n{ echo "$*"; cat; } >>calls');
+  write('bin/docker', '#!/bin/sh\necho "$*" >>calls; echo image@sha256:abc');
+  const variables = [
+    `PATH=${root}/bin:${process.env.PATH}`,
+    'GITHUB_SERVER_URL=https://git.example',
+    'GITHUB_REPOSITORY=Ops/slipway',
+    'LC_ALL=C',
+  ];
+  return {
+    write,
+    publish: (...args: string[]) => run(root, 'env', ...variables, '.ci/publish', ...args),
+    calls: () => readFileSync(join(root, 'calls'), 'utf8').split('\n').filter(Boolean),
+  };
+}
+
+test("publishes the release folder with the tag's section of the changelog", async () => {
+  const { publish, calls } = repository();
+  await publish('files', 'v1.2.0');
+  expect(calls()).toEqual([
+    expect.stringMatching(/^release create v1.2.0 .* release\/SHA256SUMS release\/slipway-1.2.0.tgz$/),
+    '### New',
+    '[a](https://git.example/Ops/slipway/blob/v1.2.0/docs/a.md#b) [c](https://c.example)',
+  ]);
+});
+
+test('pushes an image under the name that the chart uses, and prints only the outputs of the step', async () => {
+  const { publish, calls } = repository();
+  expect(await publish('image', 'v1.2.0', 'registry.example/Ops', 'cli')).toBe(
+    'name=registry.example/ops/slipway-cli\ndigest=sha256:abc\n',
+  );
+  expect(calls()).toContain('push registry.example/ops/slipway-cli:1.2.0');
+});
+
+test.each([
+  { heading: '1.2.0', tag: 'v1.3.0', cause: 'the tag must be v1.2.0' },
+  { heading: '1.2.0 (unreleased)', tag: 'v1.2.0', cause: 'CHANGELOG.md needs the heading' },
+])('publishes nothing as $tag if the changelog has $heading', async ({ heading, tag, cause }) => {
+  const { publish, calls } = repository(heading);
+  await expect(publish('files', tag)).rejects.toThrow(cause);
+  await expect(publish('image', tag, 'registry.example', 'cli')).rejects.toThrow(cause);
+  expect(calls()).toEqual([]);
+});
+
+test('does not publish a file that differs from its checksum', async () => {
+  const { write, publish, calls } = repository();
+  write('release/slipway-1.2.0.tgz', 'damaged');
+  await expect(publish('files', 'v1.2.0')).rejects.toThrow('do not match SHA256SUMS');
+  expect(calls()).toEqual([]);
+});
