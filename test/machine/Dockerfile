@@ -18,6 +18,10 @@ FROM base AS site
 RUN printf '#!/bin/sh\nexec node /opt/slipway/dist/cli/main.js "$@"\n' >/usr/local/bin/slipway \
  && chmod 755 /usr/local/bin/slipway
 
+# A site's machine before the tutorial: it has Node.js and Python, and neither Slipway nor a checkout.
+FROM base AS host
+RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends python3 >/dev/null
+
 # The machine to provision: it has nginx and no Node.js.
 FROM base AS node
 RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends nginx >/dev/null \

@@ -14,7 +14,7 @@ export async function docker(...args: readonly string[]): Promise<string> {
 
 export interface ContainerOptions {
   /** The stage of test/machine/Dockerfile. */
-  readonly target: 'site' | 'node' | 'cloud';
+  readonly target: 'site' | 'host' | 'node' | 'cloud';
   /** The Docker network, which also prefixes the container's name. */
   readonly network: string;
   readonly hostname: string;
@@ -62,6 +62,16 @@ export class Container {
     return docker('exec', this.#name, 'sh', '-ec', script);
   }
 
+  /** Runs a script that installs from a package registry. The container is otherwise only in its internal network. */
+  async runOnline(script: string): Promise<string> {
+    await docker('network', 'connect', 'bridge', this.#name);
+    try {
+      return await this.run(script);
+    } finally {
+      await docker('network', 'disconnect', 'bridge', this.#name);
+    }
+  }
+
   succeeds(script: string): Promise<boolean> {
     return this.run(script).then(
       () => true,
@@ -76,6 +86,15 @@ export class Container {
 
   async writeFile(path: string, content: string): Promise<void> {
     await docker('exec', this.#name, 'sh', '-c', 'printf %s "$2" >"$1"', 'sh', path, content);
+  }
+
+  async powerOff(): Promise<void> {
+    await docker('stop', this.#name);
+  }
+
+  async powerOn(): Promise<void> {
+    await docker('start', this.#name);
+    await this.waitFor('systemctl is-active multi-user.target');
   }
 
   async remove(): Promise<void> {

@@ -1,96 +1,42 @@
-// Follows docs/tutorial.md, with its own commands and YAML, on Debian machines that have cloud-init and no agent.
+// Follows docs/tutorial.md from a release folder, with its own commands and YAML. It tests HEAD, so commit your changes first.
 
-import { exec } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { cpSync } from 'node:fs';
+import { beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { inspectRuntime } from '../../packaging/agent/runtime.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import { buildRelease } from '../support/agent-release.js';
-import { pinnedNodeEnv } from '../support/pinned-node.js';
-import { Container, docker } from './container.js';
+import { releaseFolder } from '../support/release-folder.js';
+import { blocksOf, useMachines } from './machines.js';
 
 const runtime = inspectRuntime(process.execPath);
-const tutorial = readFileSync(join(projectRoot(), 'docs/tutorial.md'), 'utf8').replaceAll(
-  'example.net',
-  'slipway.test',
-);
-
-/** Returns the tutorial's code block that starts with this text. */
-function block(start: string): string {
-  const found = [...tutorial.matchAll(/^```\w+\n(.*?)^```/gms)].find(([, code]) => code?.startsWith(start));
-  return found?.[1] ?? expect.fail(`the tutorial has no block that starts with ${start}`);
-}
+const block = blocksOf(projectRoot(), 'docs/tutorial.md');
 
 const checkout = '/root/checkout';
 const profilesFile = `${checkout}/profiles.yaml`;
 const apply = `cd ${checkout} && ${block('slipway apply\n').trim()} --yes`;
 
-const network = `slipway-tutorial-${process.pid}`;
-const shared = mkdtempSync(join(tmpdir(), 'slipway-tutorial-'));
-const [seed, release] = [join(shared, 'seed'), join(shared, 'release')];
-const site = new Container({
-  target: 'site',
-  network,
-  hostname: 'site.slipway.test',
-  alias: 'moved.slipway.test',
-  mounts: [`${projectRoot()}:/opt/slipway`, `${release}:/release`],
-});
-const machine = (name: string) =>
-  new Container({
-    target: 'cloud',
-    network,
-    hostname: `${name}.slipway.test`,
-    mounts: [`${seed}:/var/lib/cloud/seed/nocloud`],
-  });
-const [web, db, other] = [machine('web-1'), machine('db-1'), machine('mail-1')];
-const machines = [web, db, other];
-
-const packageServer = `require("http").createServer((request, response) =>
-  require("fs").createReadStream("/release" + request.url).on("error", () => response.writeHead(404).end()).pipe(response),
-).listen(8000)`;
+const { site, release, machine, serve, boot, ready, confirmed } = useMachines('tutorial');
+const web = machine('web-1');
+const db = machine('db-1');
+const other = machine('mail-1');
 
 beforeAll(async () => {
-  await docker('network', 'create', '--internal', network);
-  const build = `${block('npm ci').split('\n')[1]} --out '${release}'`;
-  await promisify(exec)(build, { cwd: projectRoot(), env: { ...process.env, ...(await pinnedNodeEnv()) } });
+  cpSync(await releaseFolder(), release, { recursive: true });
   await site.start();
-  await site.run(`systemd-run node -e '${packageServer}'; mkdir -p ~/.ssh`);
-  await site.waitFor(`curl --noproxy '*' -s http://127.0.0.1:8000/missing`);
+  const [install = '', server = ''] = block('npm install').split('\n');
+  await site.runOnline(install);
+  await serve(server);
 
   await site.run(`umask 077; ${block('slipway init')}`);
-  await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7421/readyz`);
-  await site.run(`mkdir ${checkout}`);
+  await ready();
+  await site.run(`mkdir -p ${checkout} ~/.ssh`);
   await site.writeFile(profilesFile, block('profiles:'));
   await site.run(apply);
   await site.run(block('slipway user-data'));
-  mkdirSync(seed);
-  writeFileSync(join(seed, 'user-data'), `${await site.run('cat user-data.yaml')}\n`);
-  writeFileSync(join(seed, 'meta-data'), 'instance-id: tutorial\n');
-  // The first start builds the image.
-  await web.start();
-  await Promise.all([db.start(), other.start()]);
-  for (const each of machines) await each.waitFor('test -e /run/cloud-init/result.json');
-});
-
-afterEach(async ({ task }) => {
-  if (task.result?.state !== 'fail') return;
-  const logs = 'journalctl --no-pager --lines 30; tail -n 30 /var/log/cloud-init-output.log || true';
-  for (const container of [site, ...machines]) process.stderr.write(`${await container.run(logs)}\n`);
-});
-
-afterAll(async () => {
-  await Promise.all([site, ...machines].map((each) => each.remove()));
-  rmSync(shared, { recursive: true, force: true });
-  await docker('network', 'rm', network);
-});
-
-const confirmed = (name: string) =>
-  site.waitFor(`slipway events --earliest --json --type node-confirmed | grep -q ${name}.slipway.test`);
+  await boot(web, db, other);
+}, 1_500_000);
 
 test('cloud-init accepts the user data, and the token is private and in no log', async () => {
   expect(JSON.parse(await web.run('cat /run/cloud-init/result.json')).v1.errors).toEqual([]);
