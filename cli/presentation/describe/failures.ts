@@ -8,27 +8,36 @@ const refused = 'NODE_REFUSED';
 
 const listFormat = new Intl.ListFormat('en-GB');
 
-/** A retirement and a refusal have reasons too, but are the site's own decisions. */
+/** Returns false for a retirement or a refusal, which have reasons too, but are the site's own decisions. */
 export function isFailure(reason: string): boolean {
   return reason !== retired && reason !== refused;
 }
 
 /**
- * Explains why the counts by reason exceed the nodes in the state FAILED, as in `9 failed and 1 being retried`:
- * a node keeps its reason while it is retried. Returns an empty string if they do not.
+ * Breaks down the nodes that have a reason, as in `9 failed and 1 being retried`. They can outnumber the nodes
+ * in the state FAILED, for example because a node keeps its reason while it is retried.
+ *
+ * @returns an empty string if they do not outnumber the failed nodes
  */
 export function reasonsNote({ states, reasons }: GetFleetTotalsResponse): string {
-  const inState = (wanted: NodeState) => sum(states.filter(({ state }) => state === wanted));
-  const withReason = (wanted: string) => sum(reasons.filter(({ reason }) => reason === wanted));
-  const failed = inState(NodeState.FAILED);
-  const parts = Object.entries({
-    failed,
-    'being retried': sum(reasons.filter(({ reason }) => isFailure(reason))) - failed,
-    refused: Math.min(withReason(refused), inState(NodeState.REFUSED)),
-    'being retried after a refusal': withReason(refused) - inState(NodeState.REFUSED),
-    retired: withReason(retired),
-  }).flatMap(([label, nodes]) => (nodes > 0 ? `${nodes.toLocaleString('en')} ${label}` : []));
-  return sum(reasons) > failed ? listFormat.format(parts) : '';
+  const inFailedState = sum(states.filter(({ state }) => state === NodeState.FAILED));
+  if (sum(reasons) <= inFailedState) return '';
+
+  const inRefusedState = sum(states.filter(({ state }) => state === NodeState.REFUSED));
+  const withFailureReason = sum(reasons.filter(({ reason }) => isFailure(reason)));
+  const withRefusedReason = sum(reasons.filter(({ reason }) => reason === refused));
+  const withRetiredReason = sum(reasons.filter(({ reason }) => reason === retired));
+  const groups = [
+    { label: 'failed', count: inFailedState },
+    { label: 'being retried', count: withFailureReason - inFailedState },
+    { label: 'refused', count: Math.min(withRefusedReason, inRefusedState) },
+    { label: 'being retried after a refusal', count: withRefusedReason - inRefusedState },
+    { label: 'retired', count: withRetiredReason },
+  ];
+  const phrases = groups
+    .filter(({ count }) => count > 0)
+    .map(({ label, count }) => `${count.toLocaleString('en')} ${label}`);
+  return listFormat.format(phrases);
 }
 
 function sum(entries: readonly { readonly count: number }[]): number {
