@@ -1,7 +1,7 @@
 // Signs a site's own provisioning token again, with the same limits and lifetime.
 
 import type { X509Certificate } from 'node:crypto';
-import { pinOf } from '../../../shared/trust/ca-pin.js';
+import { type CaPin, pinOf } from '../../../shared/trust/ca-pin.js';
 import { backdatedSeconds } from '../../../shared/trust/claims.js';
 import { decodeToken } from '../../../shared/trust/compact-token.js';
 import { newKsuid } from '../../../shared/trust/ksuid.js';
@@ -10,11 +10,14 @@ import { writeAtomically } from '../../files/write.js';
 import { sitePaths } from '../file-table.js';
 import { siteFile } from '../layout.js';
 import { readIfExists } from './inspect.js';
-import { isDue, type Renewal } from './lifetimes.js';
+import { isDue, type Period, type Renewal } from './lifetimes.js';
+
+type Claims = Readonly<Record<string, unknown>>;
 
 /**
  * Renews the token if it is due or pins another CA, and replaces it in the site's user data.
  *
+ * @param authority the site's CA; if undefined, the token keeps its pin
  * @returns undefined if the site has no token file
  * @throws Error if the token or the signing key is unusable
  */
@@ -24,45 +27,77 @@ export async function renewToken(
   now: Date,
 ): Promise<Renewal | undefined> {
   const path = siteFile(site, sitePaths.token);
-  const text = await readIfExists(path);
-  if (text === undefined) return undefined;
-  const claims = Object.fromEntries(decodeToken(text).claims);
-  const [from, until] = [Number(claims.iat ?? 0) * 1000, Number(claims.exp ?? Infinity) * 1000];
-  const old: Record<string, unknown> = Object(claims.extensions);
-  const pin = authority && old.slipway_ca_sha256 !== undefined ? pinOf(authority) : undefined;
-  const pinsAnother =
-    pin !== undefined &&
-    pin.caKeySha256 !== old.slipway_ca_key_sha256 &&
-    pin.caSha256 !== old.slipway_ca_sha256;
-  if (!pinsAnother && !isDue({ from, until }, now)) return { path, state: 'kept', until };
+  const oldToken = await readIfExists(path);
+  if (oldToken === undefined) return undefined;
+  const oldClaims = Object.fromEntries(decodeToken(oldToken).claims);
+  const period = validityOf(oldClaims);
+  const pin = newPinFor(oldClaims, authority);
+  const pinsAnotherCa = pin !== undefined && !matchesPin(oldClaims, pin);
+  const needsRenewal = pinsAnotherCa || isDue(period, now);
+  if (!needsRenewal) return { path, state: 'kept', until: period.until };
 
   const keyPath = siteFile(site, sitePaths.signingKey);
   const key = await readIfExists(keyPath);
   if (key === undefined) throw new Error(`${keyPath} is missing`);
-  const iat = Math.floor(now.getTime() / 1000);
-  const exp = iat + (until - from) / 1000;
-  const token = await signToken(
-    {
-      ...claims,
-      ...(pin && {
-        extensions: { ...old, slipway_ca_sha256: pin.caSha256, slipway_ca_key_sha256: pin.caKeySha256 },
-      }),
-      ...(Number.isFinite(exp) && { exp }),
-      nbf: iat - backdatedSeconds,
-      iat,
-      jti: newKsuid(iat),
-    },
-    parseSigningKey(key),
-  );
+  const lifetimeSeconds = (period.until - period.from) / 1000;
+  const issuedAt = Math.floor(now.getTime() / 1000);
+  const expiresAt = issuedAt + lifetimeSeconds;
+  const newClaims = reissuedClaims(withPin(oldClaims, pin), issuedAt, expiresAt);
+  const newToken = await signToken(newClaims, parseSigningKey(key));
+
   const userDataPath = siteFile(site, sitePaths.userData);
-  const userData = (await readIfExists(userDataPath))?.replaceAll(text.trim(), token);
-  if (userData?.includes(token))
-    await writeAtomically({ path: userDataPath, text: userData, isPrivate: true }, true);
-  await writeAtomically({ path, text: token, isPrivate: true }, true);
+  const oldUserData = await readIfExists(userDataPath);
+  const newUserData = oldUserData?.replaceAll(oldToken.trim(), newToken);
+  if (newUserData?.includes(newToken))
+    await writeAtomically({ path: userDataPath, text: newUserData, isPrivate: true }, true);
+  await writeAtomically({ path, text: newToken, isPrivate: true }, true);
   return {
     path,
     state: 'renewed',
-    until: exp * 1000,
+    until: expiresAt * 1000,
     note: 'Put the new token into the images that have the old one.',
   };
+}
+
+/** The period ends at Infinity if the token never expires. */
+function validityOf(claims: Claims): Period {
+  const from = Number(claims.iat ?? 0) * 1000;
+  const until = Number(claims.exp ?? Infinity) * 1000;
+  return { from, until };
+}
+
+/** Returns an empty object if the token has no extensions. */
+function extensionsOf(claims: Claims): Claims {
+  return Object(claims.extensions);
+}
+
+/** Returns the pin of the site's CA, but only for a token that already pins a CA. */
+function newPinFor(claims: Claims, authority: X509Certificate | undefined): CaPin | undefined {
+  if (authority === undefined) return undefined;
+  const isPinned = extensionsOf(claims).slipway_ca_sha256 !== undefined;
+  return isPinned ? pinOf(authority) : undefined;
+}
+
+/** One matching hash is enough: a renewed CA keeps only its key, and older tokens pin only the certificate. */
+function matchesPin(claims: Claims, pin: CaPin): boolean {
+  const extensions = extensionsOf(claims);
+  const hasSameKey = extensions.slipway_ca_key_sha256 === pin.caKeySha256;
+  const hasSameCertificate = extensions.slipway_ca_sha256 === pin.caSha256;
+  return hasSameKey || hasSameCertificate;
+}
+
+function withPin(claims: Claims, pin: CaPin | undefined): Claims {
+  if (pin === undefined) return claims;
+  const extensions = {
+    ...extensionsOf(claims),
+    slipway_ca_sha256: pin.caSha256,
+    slipway_ca_key_sha256: pin.caKeySha256,
+  };
+  return { ...claims, extensions };
+}
+
+/** Returns the claims with a new ID and new dates, which are Unix seconds. */
+function reissuedClaims(claims: Claims, issuedAt: number, expiresAt: number): Claims {
+  const expiry = Number.isFinite(expiresAt) ? { exp: expiresAt } : {};
+  return { ...claims, ...expiry, nbf: issuedAt - backdatedSeconds, iat: issuedAt, jti: newKsuid(issuedAt) };
 }
