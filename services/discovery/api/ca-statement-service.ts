@@ -14,15 +14,13 @@ import { type CaStatement, formatStatements } from '../../../shared/trust/ca-sta
 import type { Files } from '../files.js';
 import type { Intake } from '../reports/intake.js';
 
-/** Separate from max_reports_per_second, which callers without a token must not be able to use up. */
+/**
+ * The limit for the replies to all callers together. It is separate from max_reports_per_second, which callers
+ * without a token must not be able to use up.
+ */
 const bandwidth = { bytesPerMs: 4_000, burstReplies: 32 };
-const rateLimited = {
-  reason: 'RATE_LIMITED',
-  message: 'too many requests for the CA statements',
-  retryAfterMs: 1_000,
-};
 
-/** Creates the handler. It withholds statements by the same rule as the provisioner. */
+/** Creates the handler. A call fails with RESOURCE_EXHAUSTED if it exceeds its source's rate or the bandwidth. */
 export function caStatementService(
   { tls, caStatements }: Pick<Files, 'tls' | 'caStatements'>,
   intake: Pick<Intake, 'checkSourceRate'>,
@@ -30,20 +28,38 @@ export function caStatementService(
   log: Logger,
 ): CaStatementServiceServer {
   const bucket = new TokenBucket(bandwidth.burstReplies);
-  const format = memoizeLast((all: readonly CaStatement[] | undefined) =>
-    memoizeLast((own: TlsMaterial | undefined) =>
-      formatStatements(all && own ? safeStatements(all, own) : []),
-    ),
-  );
+  // The reply is cached until the statements or the TLS files are reloaded.
+  const formatterFor = memoizeLast(cachingFormatter);
   return {
     getCaStatements: unary(log, async (_request, { peerHost }) => {
-      const statementsJson = format(caStatements?.current)(tls?.files.current);
-      const costMs = statementsJson.length / bandwidth.bytesPerMs;
-      const refusal =
-        intake.checkSourceRate(peerHost) ??
-        (bucket.take(costMs, clock.monotonic()) ? undefined : rateLimited);
+      const format = formatterFor(caStatements?.current);
+      const statementsJson = format(tls?.files.current);
+
+      const refusal = intake.checkSourceRate(peerHost);
       if (refusal !== undefined) throw new RpcError(status.RESOURCE_EXHAUSTED, refusal.message, refusal);
+
+      const costMs = statementsJson.length / bandwidth.bytesPerMs;
+      const hasBandwidth = bucket.take(costMs, clock.monotonic());
+      if (!hasBandwidth) {
+        throw new RpcError(status.RESOURCE_EXHAUSTED, 'too many requests for the CA statements', {
+          reason: 'RATE_LIMITED',
+          retryAfterMs: 1_000,
+        });
+      }
       return { statementsJson };
     }),
   };
+}
+
+/**
+ * Returns a function that formats the statements as JSON, and caches its last result. Like the provisioner, it
+ * withholds statements that would keep nodes from reaching a service with the given TLS files.
+ */
+function cachingFormatter(
+  statements: readonly CaStatement[] | undefined,
+): (tls: TlsMaterial | undefined) => string {
+  return memoizeLast((tls) => {
+    if (statements === undefined || tls === undefined) return formatStatements([]);
+    return formatStatements(safeStatements(statements, tls));
+  });
 }
