@@ -2,7 +2,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 import type { Clock } from '../../../../shared/async/clock.js';
-import type { CredentialId } from '../../../../shared/model/installation.js';
+import type { CredentialId, CredentialKind } from '../../../../shared/model/installation.js';
 import type { HelperDryRunner } from '../../configuration/helper/dry-run.js';
 import { encodeInput } from '../../configuration/helper/input.js';
 import type { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
@@ -10,6 +10,7 @@ import { type ProfileReads, RenderError } from '../../configuration/profiles/pro
 import type { ProfilesStatus } from '../../configuration/profiles/profile-source.js';
 import { isAbsoluteExp } from '../../credentials/tokens/server-claims.js';
 import { readBinding } from '../../identity/bindings/bindings.js';
+import type { Binding } from '../../model/binding.js';
 import { type Delivery, hasKnownFiles } from '../../model/delivery.js';
 import { type DeliveryMatch, matchRecord, reportedFiles } from '../../model/delivery-match.js';
 import {
@@ -23,8 +24,7 @@ import {
 } from '../../model/fingerprint.js';
 import type { HelperInput, HelperReply } from '../../model/helper.js';
 import type { JoinPolicy } from '../../model/join.js';
-import type { Assessment } from '../../model/node-record.js';
-import { installedRun, type NodeRecord } from '../../model/node-record.js';
+import { type Assessment, installedRun, type NodeRecord } from '../../model/node-record.js';
 import { ProfileError } from '../../model/profile.js';
 import { profileLoss, removedCertificates } from '../../model/removals.js';
 import type { TpmPolicy } from '../../model/tpm.js';
@@ -44,6 +44,7 @@ import { effectsOf, refusedPaths } from './effects.js';
 import { type PredictionContext, predictFailure } from './predict-failure.js';
 import { assessmentOf, supersededUpdate, uncertainVerdict, unknown, type Verdict } from './verdict.js';
 
+/** The settings and dependencies of an {@link Evaluator}. */
 export interface EvaluatorOptions {
   readonly config: Pick<PredictionContext, 'features'> & {
     readonly helper_dry_run: boolean;
@@ -65,10 +66,11 @@ export interface EvaluatorOptions {
   readonly clock: Clock;
 }
 
+/** The parameters of one node's evaluation. */
 export interface PlanEvaluation {
   readonly authorities: Authorities;
   readonly allowRemoval?: boolean | undefined;
-  /** Is filled in with the parts of the profiles that the node depends on. */
+  /** The evaluation fills this in with the parts of the profiles that the node depends on. */
   readonly reads?: ProfileReads;
   readonly signal: AbortSignal;
 }
@@ -87,6 +89,21 @@ interface Evaluated {
   readonly next: UpdateContext['next'];
 }
 
+type VerdictWithDigests = Verdict & {
+  /** The digests of the reply's content, if there was a reply. */
+  readonly digests?: Delivery['digests'];
+};
+
+/** The result of asking the profiles, and then the helper, for a node's configuration. */
+type Answer =
+  | { readonly kind: 'REPLY'; readonly reply: HelperReply }
+  | { readonly kind: 'FAILED'; readonly verdict: Verdict }
+  | { readonly kind: 'HELPER_NOT_CALLED' };
+
+/** The profile name that a delivery has if the helper configured the node. */
+const fromHelper = '';
+
+/** Predicts the result of one node's update, without contacting the node. */
 export class Evaluator {
   readonly #options: EvaluatorOptions;
 
@@ -112,14 +129,20 @@ export class Evaluator {
   async fingerprint(record: NodeRecord, mayCallHelper: boolean): Promise<Fingerprint | undefined> {
     const purpose = mayCallHelper ? 'PLAN' : 'ASSESSMENT';
     const { signal } = new AbortController();
-    return (await this.#plan(record, { purpose, authorities: {}, allowRemoval: true, signal })).fingerprint;
+    const verdict = await this.#plan(record, { purpose, authorities: {}, allowRemoval: true, signal });
+    return verdict.fingerprint;
   }
 
-  /** Plans one node. @throws the store's error; the signal's reason if it is aborted */
+  /**
+   * Plans one node.
+   *
+   * @throws the store's error; the signal's reason if it is aborted
+   */
   verdict(record: NodeRecord, evaluation: PlanEvaluation): Promise<Verdict> {
     return this.#plan(record, { ...evaluation, purpose: 'PLAN' });
   }
 
+  /** Loads the node's stored input, and evaluates it. */
   async #plan(record: NodeRecord, evaluation: Evaluation): Promise<Verdict> {
     const { trust, deliveries, keyedStore, profiles } = this.#options;
     // The embedded store answers without yielding to the event loop.
@@ -127,84 +150,83 @@ export class Evaluator {
     evaluation.signal.throwIfAborted();
     if (!deliveries.isEnabled) return unknown('HELPER_NOT_CALLED');
     if (profiles?.status.publication?.whyNone) return unknown('NO_REVISION');
-    const all = await deliveries.list(record.identity);
-    const match = matchRecord(all, record);
+
+    const storedDeliveries = await deliveries.list(record.identity);
+    const match = matchRecord(storedDeliveries, record);
     if (match === undefined) return unknown('NO_DELIVERY');
     // Another delivery's input cannot show the changes, but still shows the node's profile.
-    const { input: packed, factsDigest } = match.installed ?? all.at(-1) ?? {};
-    const stored = packed === undefined ? undefined : unpackInput(packed, record);
-    if (stored === undefined) return whyIncomparable(match, record) ?? unknown('NO_DELIVERY');
+    const delivery = match.installed ?? storedDeliveries.at(-1);
+    const storedInput = delivery?.input === undefined ? undefined : unpackInput(delivery.input, record);
+    if (storedInput === undefined) return whyIncomparable(match, record) ?? unknown('NO_DELIVERY');
+
     // A configured node can be adopted with another TPM or JWT after its delivery.
-    const usesProofs = (trust.tpms ?? trust.joinRules ?? stored.join) !== undefined;
+    const usesProofs = (trust.tpms ?? trust.joinRules ?? storedInput.join) !== undefined;
     const binding = usesProofs ? await readBinding(keyedStore, record.identity) : undefined;
-    const tpm = trust.tpms && (binding?.tpm ?? null);
-    const {
-      fingerprint = noContent,
-      digests,
-      ...verdict
-    } = await this.#evaluate(record, match, { ...stored, tpm, join: binding?.join }, evaluation);
-    const input = inputDigest(factsDigest ?? stored.inventory.factsJson, record.labels);
-    const supersedes = supersededUpdate(record, all, { ...verdict, fingerprint }, digests);
-    return { ...verdict, fingerprint: { ...fingerprint, input }, supersedes };
+    const input: HelperInput = { ...storedInput, tpm: tpmInput(trust.tpms, binding), join: binding?.join };
+
+    const evaluated = await this.#evaluate(record, match, input, evaluation);
+    const { fingerprint = noContent, digests, ...verdict } = evaluated;
+    const facts = delivery?.factsDigest ?? storedInput.inventory.factsJson;
+    const fingerprintWithInput: Fingerprint = { ...fingerprint, input: inputDigest(facts, record.labels) };
+    const supersedes = supersededUpdate(record, storedDeliveries, { ...verdict, fingerprint }, digests);
+    return { ...verdict, fingerprint: fingerprintWithInput, supersedes };
   }
 
+  /** Gets the reply to the input, and derives the node's verdict from it. */
   async #evaluate(
     record: NodeRecord,
     match: DeliveryMatch,
     input: HelperInput,
     evaluation: Evaluation,
-  ): Promise<Verdict & { readonly digests?: Delivery['digests'] }> {
+  ): Promise<VerdictWithDigests> {
     const { deliveries, profiles } = this.#options;
-    const { purpose, allowRemoval, reads } = evaluation;
-    const obstacle = whyIncomparable(match, record);
-    const loss = allowRemoval ? undefined : profileLoss(match, record, profiles !== undefined);
-    const reply = await this.#ask(input, record, purpose === 'PLAN' && !obstacle && !loss, evaluation);
-    if (reply !== undefined && 'result' in reply) return reply;
-    if (loss && !reply?.profile?.name)
-      return { result: 'FAILED', ...loss, fingerprint: unknownHelperContent };
-    const previousProfile = match.profile ?? record.profile;
-    const profile = reply?.profile?.name;
-    const hasMoved = previousProfile !== undefined && previousProfile !== (profile ?? '');
-    const move = hasMoved ? { previousProfile, profile } : {};
-    if (reply === undefined)
-      return { ...(obstacle ?? withoutReply(match, evaluation)), ...move, fingerprint: unknownHelperContent };
+    const { purpose, authorities, allowRemoval, reads } = evaluation;
+    const incomparable = whyIncomparable(match, record);
+    const hasProfiles = profiles !== undefined;
+    const failureIfUnmatched = allowRemoval ? undefined : profileLoss(match, record, hasProfiles);
+    const mayCallHelper = purpose === 'PLAN' && !incomparable && !failureIfUnmatched;
+    const answer = await this.#ask(input, record, mayCallHelper, evaluation);
+    if (answer.kind === 'FAILED') return answer.verdict;
 
-    // Such a reply begins to fail when its time comes.
+    const profile = answer.kind === 'REPLY' ? answer.reply.profile?.name : undefined;
+    if (!profile && failureIfUnmatched)
+      return { result: 'FAILED', ...failureIfUnmatched, fingerprint: unknownHelperContent };
+    const previousProfile = match.profile ?? record.profile;
+    const move = profileMove(previousProfile, profile);
+    if (answer.kind === 'HELPER_NOT_CALLED') {
+      const verdict = incomparable ?? withoutReply(match, evaluation);
+      return { ...verdict, ...move, fingerprint: unknownHelperContent };
+    }
+
+    const { reply } = answer;
+    // A reply with a fixed expiry time begins to fail when that time comes.
     if (reads && isAbsoluteExp(reply.serverClaims?.exp)) reads.isVolatile = true;
     const next = await deliveries.digest(record.identity, reply);
-    const predicted = obstacle ?? this.#predict({ record, match, input, reply, next }, evaluation);
+    const predicted = incomparable ?? this.#predict({ record, match, input, reply, next }, evaluation);
     // The denied names include the hosts of the members, which come and go.
     if (reads && predicted.reason === 'CERTIFICATE_DENIED') reads.isVolatile = true;
-    // An assessment is stored, so `conditionOf` applies this to it for only as long as it holds.
-    const unanswered = purpose === 'PLAN' ? uncertainVerdict(record) : undefined;
-    // A predicted failure holds whichever files the node has.
-    const isComparison = predicted.result === 'CHANGED' || predicted.result === 'UNCHANGED';
-    const verdict = unanswered && isComparison ? unanswered : predicted;
+
+    // A stored assessment would outlast the uncertainty, so `conditionOf` applies that rule when it reads one.
+    const verdict = purpose === 'PLAN' ? unlessFilesUncertain(predicted, record) : predicted;
     const changes = verdict.result === 'UNKNOWN' ? undefined : verdict;
-    const withOtherCa = match.credentials
-      .filter((each) => hasOtherAuthority(each, evaluation.authorities))
-      .map(({ kind }) => kind);
-    return {
-      ...verdict,
-      profile,
-      ...move,
-      ...(obstacle && { hiddenFailure: actionFailure(reply) }),
-      fingerprint: fingerprintOf(reply, next.digests, changes, withOtherCa),
-      digests: next.digests,
-    };
+    const fingerprint = fingerprintOf(reply, next.digests, changes, kindsWithOtherCa(match, authorities));
+    const hidden = incomparable ? { hiddenFailure: actionFailure(reply) } : {};
+    return { ...verdict, profile, ...move, ...hidden, fingerprint, digests: next.digests };
   }
 
+  /** Returns the failure with which an update would end, or else the changes that it would make. */
   #predict({ record, match, input, reply, next }: Evaluated, { purpose, authorities }: Evaluation): Verdict {
     const { config, trust, clock } = this.#options;
-    const { granted } = match;
-    const site = { authorities, now: purpose === 'PLAN' ? clock.now() : undefined };
+    const isPlan = purpose === 'PLAN';
+    const site = { authorities, now: isPlan ? clock.now() : undefined };
     const profile = reply.profile?.name;
-    // A dry run returns no certificate from the helper.
-    const dropped = removedCertificates(match, next).filter(
-      (kind) => profile || kind !== 'HELPER_CERTIFICATE',
-    );
+    // A dry run returns no certificate from the helper, so assume that the helper signs one if it did before.
+    const missing = removedCertificates(match, next);
+    const dropped = profile ? missing : missing.filter((id) => id !== 'HELPER_CERTIFICATE');
+    const expectedCredentials = profile ? next.credentials : match.installed?.credentials;
+    const helperSigns = expectedCredentials?.helperSigns === true;
     const verdict = compare(match, { ...site, next }, dropped);
-    const helperSigns = (profile ? next : match.installed)?.credentials.helperSigns === true;
+
     const installation = reportedFiles(record, installedRun(record));
     const update = {
       ...site,
@@ -220,71 +242,116 @@ export class Evaluator {
       features: config.features,
       upgradesOptional: config.upgrades_optional,
       upgradesRepository: config.upgrades_repository,
-      refusedPaths: purpose === 'PLAN' ? refusedPaths(update) : [],
+      refusedPaths: isPlan ? refusedPaths(update) : [],
       version: record.version || input.inventory.version,
       now: Math.floor(clock.now() / 1_000),
     });
-    // The agent cannot refuse an update that is never sent.
-    if (failure && !(failure.refusedPaths && verdict.result === 'UNCHANGED')) return failure;
-    if (verdict.result === 'CHANGED' && purpose === 'PLAN') return { ...verdict, effects: effectsOf(update) };
+    const isUnchanged = verdict.result === 'UNCHANGED';
+    // An unchanged node is sent no update, so its agent cannot refuse any path.
+    const isHarmless = isUnchanged && failure?.refusedPaths !== undefined;
+    if (failure && !isHarmless) return failure;
+
+    if (isPlan && verdict.result === 'CHANGED') return { ...verdict, effects: effectsOf(update) };
     // The condition of a helper's node rests on its last delivery, which only an update can correct.
-    const isReverted =
-      profile === undefined &&
-      match.configurationId !== match.lastDelivered &&
-      (granted === undefined || compare(match, { ...site, next: granted }).result !== 'UNCHANGED');
-    return verdict.result === 'UNCHANGED' && isReverted ? unknown('NODE_REVERTED') : verdict;
+    const isReverted = profile === undefined && differsFromLastDelivery(match, site);
+    if (isUnchanged && isReverted) return unknown('NODE_REVERTED');
+    return verdict;
   }
 
-  /** Returns the reply, the verdict if there is none, or undefined if the helper would have to reply and may not be called. */
+  /** Asks the profiles. If none matches, makes a dry run of the helper, provided that this is allowed. */
   async #ask(
     input: HelperInput,
     { labels }: NodeRecord,
     mayCallHelper: boolean,
     { reads, signal }: Evaluation,
-  ): Promise<HelperReply | Verdict | undefined> {
+  ): Promise<Answer> {
     const { config, helper, siteHelper } = this.#options;
     try {
       const reply = await helper.askProfiles(input, signal, labels, reads);
-      if (reply !== undefined) return reply;
+      if (reply !== undefined) return { kind: 'REPLY', reply };
     } catch (error) {
       if (!(error instanceof ProfileError)) throw error;
-      const profile = error instanceof RenderError ? error.profile : undefined;
-      return {
-        result: 'FAILED',
-        reason: error.reason,
-        message: error.message,
-        profile,
-        ...(error.reason === 'SECRET_MISSING' && { fingerprint: withoutSecret }),
-      };
+      return { kind: 'FAILED', verdict: profileFailure(error) };
     }
-    if (!mayCallHelper || !config.helper_dry_run || siteHelper === undefined) return undefined;
+
+    const canDryRun = mayCallHelper && config.helper_dry_run && siteHelper !== undefined;
+    if (!canDryRun) return { kind: 'HELPER_NOT_CALLED' };
     const json = encodeInput(input, undefined, { dryRun: true });
-    const { verdict } = await siteHelper.dryRun(Buffer.from(json), signal, input.identity);
-    if (verdict.kind === 'FAILED')
-      return {
-        result: 'FAILED',
-        reason: verdict.reason,
-        message: verdict.message,
-        fingerprint: failedDryRun,
-      };
-    // The helper signs nothing in a dry run, so these are at best placeholders.
-    return { ...verdict.reply, certificate: '', key: undefined };
+    const { verdict: dryRun } = await siteHelper.dryRun(Buffer.from(json), signal, input.identity);
+    if (dryRun.kind === 'FAILED') {
+      const { reason, message } = dryRun;
+      return { kind: 'FAILED', verdict: { result: 'FAILED', reason, message, fingerprint: failedDryRun } };
+    }
+    // The helper signs nothing in a dry run, so its certificate and key are at best placeholders.
+    return { kind: 'REPLY', reply: { ...dryRun.reply, certificate: '', key: undefined } };
   }
+}
+
+/** Returns undefined if the site does not use TPMs, and null if it does but the node is bound to none. */
+function tpmInput(policy: TpmPolicy | undefined, binding: Binding | undefined): HelperInput['tpm'] {
+  if (policy === undefined) return undefined;
+  return binding?.tpm ?? null;
+}
+
+function profileFailure(error: ProfileError): Verdict {
+  const profile = error instanceof RenderError ? error.profile : undefined;
+  const failure: Verdict = { result: 'FAILED', reason: error.reason, message: error.message, profile };
+  if (error.reason === 'SECRET_MISSING') return { ...failure, fingerprint: withoutSecret };
+  return failure;
+}
+
+/**
+ * Returns both names if the node moves between profiles, or between a profile and the helper.
+ *
+ * @param previousProfile undefined if it is unknown
+ * @param profile undefined if no profile matches the node now
+ */
+function profileMove(
+  previousProfile: string | undefined,
+  profile: string | undefined,
+): Pick<Verdict, 'previousProfile' | 'profile'> {
+  if (previousProfile === undefined) return {};
+  const hasMoved = previousProfile !== (profile ?? fromHelper);
+  return hasMoved ? { previousProfile, profile } : {};
+}
+
+/** Replaces a comparison with an UNKNOWN verdict if the node may have either its old or its new files. */
+function unlessFilesUncertain(predicted: Verdict, record: NodeRecord): Verdict {
+  const isComparison = predicted.result === 'CHANGED' || predicted.result === 'UNCHANGED';
+  // A predicted failure holds whichever files the node has.
+  if (!isComparison) return predicted;
+  return uncertainVerdict(record) ?? predicted;
+}
+
+function kindsWithOtherCa({ credentials }: DeliveryMatch, authorities: Authorities): CredentialKind[] {
+  return credentials.filter((each) => hasOtherAuthority(each, authorities)).map(({ kind }) => kind);
+}
+
+/** Returns true unless the node is known to have the content that the site delivered last. */
+function differsFromLastDelivery(match: DeliveryMatch, site: Omit<UpdateContext, 'next'>): boolean {
+  if (match.configurationId === match.lastDelivered) return false;
+  if (match.granted === undefined) return true;
+  const { result } = compare(match, { ...site, next: match.granted });
+  return result !== 'UNCHANGED';
 }
 
 /** Returns the reason with which a plan reports a reply that configures nothing. */
 function actionFailure({ refuse, defer, shutdown }: HelperReply): string | undefined {
   if (refuse) return 'NODE_REFUSED';
   if (defer) return 'DEFERRED';
-  return shutdown ? 'NOT_UPDATABLE' : undefined;
+  if (shutdown) return 'NOT_UPDATABLE';
+  return undefined;
 }
 
+/** Returns an UNKNOWN verdict if the store lacks the current input of the node's configuration. */
 function whyIncomparable({ installed }: DeliveryMatch, { installation }: NodeRecord): Verdict | undefined {
   if (installed === undefined) return unknown('NO_DELIVERY');
   if (installation?.awaitsInspection) return unknown('INSPECTION_PENDING');
-  return installed.input === undefined ? unknown('INPUT_TOO_LARGE') : undefined;
+  if (installed.input === undefined) return unknown('INPUT_TOO_LARGE');
+  return undefined;
 }
 
+/** Returns the verdict for a node that matches no profile, if the helper was not called. */
 function withoutReply(match: DeliveryMatch, { purpose, authorities }: Evaluation): Verdict {
   if (purpose === 'PLAN') return unknown('HELPER_NOT_CALLED');
   if (match.isRefused) return { result: 'REFUSED', reason: 'NODE_REFUSED' };
@@ -293,18 +360,24 @@ function withoutReply(match: DeliveryMatch, { purpose, authorities }: Evaluation
   return { message: "it has the helper's last delivery", ...verdict };
 }
 
-/** @param dropped the certificates that the update removes, which the digests do not always show */
+/**
+ * Compares the node's installed configuration with `context.next`.
+ *
+ * @param dropped the certificates that the update removes, which the digests do not always show
+ */
 function compare(
   match: DeliveryMatch,
   context: UpdateContext,
   dropped: readonly CredentialId[] = [],
 ): Verdict {
   const { installed } = match;
-  if (installed === undefined || !hasKnownFiles(installed) || !hasKnownFiles(context.next))
-    return unknown('NO_DELIVERY');
+  const areBothKnown = installed !== undefined && hasKnownFiles(installed) && hasKnownFiles(context.next);
+  if (!areBothKnown) return unknown('NO_DELIVERY');
   if (context.next.digestKey !== installed.digestKey) return unknown('DIGEST_KEY_CHANGED');
+
   const found = changesOf(match, context);
-  const removed = [...new Set([...found.removed, ...dropped.map(replacedName)])].sort();
-  const changes = { ...found, removed };
-  return { result: changedPaths(changes).length > 0 ? 'CHANGED' : 'UNCHANGED', ...changes };
+  const removed = new Set([...found.removed, ...dropped.map(replacedName)]);
+  const changes = { ...found, removed: [...removed].sort() };
+  const result = changedPaths(changes).length > 0 ? 'CHANGED' : 'UNCHANGED';
+  return { result, ...changes };
 }

@@ -32,15 +32,16 @@ export interface PlannedCandidate {
   whyBroken(record: NodeRecord, verdict: Verdict, evaluation: PlanEvaluation): Promise<string | undefined>;
 }
 
+interface PlannedProfiles extends Pick<ProfileSource, 'awaitReload'> {
+  readonly status: Pick<ProfilesStatus, 'revision' | 'problem' | 'publication'>;
+}
+
+/** The settings and dependencies of a {@link Planner}. */
 export interface PlannerOptions extends EvaluatorOptions {
   readonly config: EvaluatorOptions['config'] & { readonly node_keys: NodeKeysMode };
   readonly nodes: Pick<NodeSelector, 'list' | 'count'>;
   readonly site: Pick<SiteWatch, 'current'>;
-  readonly profiles?:
-    | (Pick<ProfileSource, 'awaitReload'> & {
-        readonly status: Pick<ProfilesStatus, 'revision' | 'problem' | 'publication'>;
-      })
-    | undefined;
+  readonly profiles?: PlannedProfiles | undefined;
   readonly basis?: Pick<BasisSource, 'current'>;
   readonly candidate?: PlannedCandidate | undefined;
   readonly peers?: PlanPeers | undefined;
@@ -48,6 +49,7 @@ export interface PlannerOptions extends EvaluatorOptions {
   readonly clock: Clock;
 }
 
+/** A request for one page of a plan. */
 export interface PlanRequest extends PlanFlags {
   readonly filter: NodeSelection;
   /** The page starts after this identity. */
@@ -57,6 +59,7 @@ export interface PlanRequest extends PlanFlags {
   readonly timeoutMs: number;
 }
 
+/** The plans of consecutive nodes, with the state of the site's profiles. */
 export interface PlanPage extends Share {
   readonly isLast: boolean;
   /** The number of nodes in the plan. Set on the first of several pages. */
@@ -70,6 +73,17 @@ export interface PlanPage extends Share {
 /** A share ends with the node that exceeds this. */
 const maxShareMs = 2_000;
 
+/** The time limits for a page's work, as fractions of the request's timeout. */
+const timeoutFractions = {
+  /** The wait for edited profiles to load. */
+  reload: 0.4,
+  /** A share starts no further node after this. */
+  share: 0.2,
+  /** The node in progress is aborted after this, so that the reply arrives before the caller's deadline. */
+  page: 0.8,
+} as const;
+
+/** Predicts what an update would do to each confirmed node of a selection. */
 export class Planner {
   /** Evaluates single nodes with this planner's profiles. */
   readonly evaluator: Evaluator;
@@ -88,25 +102,27 @@ export class Planner {
   async page({ filter, after, limit, ...options }: PlanRequest, signal: AbortSignal): Promise<PlanPage> {
     const { config, nodes, profiles, peers, candidate, clock } = this.#options;
     const request = { ...options, candidate: candidate?.id, isFirstPage: after === '' };
-    const late = new AbortController();
-    const timer = clock.setTimer(request.timeoutMs * 0.8, () => late.abort());
+    const pageTimeout = new AbortController();
+    const timer = clock.setTimer(request.timeoutMs * timeoutFractions.page, () => pageTimeout.abort());
     try {
       if (request.isFirstPage) await this.#reload(request.timeoutMs);
-      const states = (filter.states ?? ['CONFIRMED' as const]).filter((state) => state === 'CONFIRMED');
-      const found = await nodes.list({ ...filter, states }, after, limit + 1);
+      const selection = onlyConfirmed(filter);
+      // The extra record shows whether another page follows.
+      const found = await nodes.list(selection, after, limit + 1);
       const share = await planByOwner(found.slice(0, limit), {
         peers,
         request,
         revision: this.#revision,
-        planHere: (records) => this.#planShare(records, request, signal, late.signal),
+        planHere: (records) => this.#planShare(records, request, signal, pageTimeout.signal),
         signal,
       });
       const isLast = share.nodes.length === found.length;
       const needsTotal = request.isFirstPage && !isLast;
+      const total = needsTotal ? await this.#count(selection, pageTimeout.signal) : undefined;
       return {
         ...share,
         isLast,
-        total: needsTotal ? await this.#count({ ...filter, states }, late.signal) : undefined,
+        total,
         profilesProblem: profiles?.status.problem ?? '',
         whyNoRevision: profiles?.status.publication?.whyNone || undefined,
         updatesEnabled: config.node_keys !== 'off',
@@ -139,63 +155,81 @@ export class Planner {
   /** A plan often follows an edit within a second, and must show its effect. */
   async #reload(timeoutMs: number): Promise<void> {
     const { profiles, trust } = this.#options;
-    await Promise.all([
-      profiles?.awaitReload(Math.min(maxReloadWaitMs, timeoutMs * 0.4)),
-      trust.enrolment.issuer?.reload(),
-    ]);
+    const waitMs = Math.min(maxReloadWaitMs, timeoutMs * timeoutFractions.reload);
+    await Promise.all([profiles?.awaitReload(waitMs), trust.enrolment.issuer?.reload()]);
   }
 
   /** The total is only for a display of progress, so it never fails a page. */
-  async #count(selection: NodeSelection, late: AbortSignal): Promise<number | undefined> {
-    const counts = await raceAbort(this.#options.nodes.count(selection), late).catch(() => undefined);
+  async #count(selection: NodeSelection, pageTimeout: AbortSignal): Promise<number | undefined> {
+    const counts = await raceAbort(this.#options.nodes.count(selection), pageTimeout).catch(() => undefined);
     return counts?.reduce((sum, { count }) => sum + count, 0);
   }
 
-  /** @param late gives the node in progress the reason PLAN_TIMEOUT, and ends the share */
+  /**
+   * Plans the records in order, until the share reaches its time or size limit, or the revision changes.
+   *
+   * @param pageTimeout gives the node in progress the reason PLAN_TIMEOUT, and ends the share
+   */
   async #planShare(
     records: readonly NodeRecord[],
     { timeoutMs, allowRemoval, force, reuseAssessments }: Omit<ShareRequest, 'identities'>,
     signal: AbortSignal,
-    late: AbortSignal = new AbortController().signal,
+    pageTimeout: AbortSignal = new AbortController().signal,
   ): Promise<Share> {
     const { config, trust, site, clock } = this.#options;
     const authorities = (await trust.enrolment.issuer?.authorities()) ?? {};
-    const context = {
-      diagnose: await site.current(),
+    const diagnose = await site.current();
+    const updatesEnabled = config.node_keys !== 'off';
+    const context = { diagnose, authorities, force, updatesEnabled };
+    const evaluation: PlanEvaluation = {
       authorities,
-      force,
-      updatesEnabled: config.node_keys !== 'off',
+      allowRemoval,
+      signal: AbortSignal.any([signal, pageTimeout]),
     };
-    const evaluation = { authorities, allowRemoval, signal: AbortSignal.any([signal, late]) };
-    const basis = reuseAssessments && !force ? await this.#options.basis?.current() : undefined;
-    const endsAt = clock.monotonic() + Math.min(maxShareMs, timeoutMs * 0.2);
+    const mayReuseAssessments = reuseAssessments && !force;
+    const basis = mayReuseAssessments ? await this.#options.basis?.current() : undefined;
+    const endsAt = clock.monotonic() + Math.min(maxShareMs, timeoutMs * timeoutFractions.share);
+
     const nodes: NodePlan[] = [];
     let revision = this.#revision;
     let bytes = 0;
     for (const record of records) {
       const verdict = await this.#verdict(record, evaluation, basis).catch((error: unknown) => {
-        if (!late.aborted) throw error;
+        if (!pageTimeout.aborted) throw error;
         return unknown('PLAN_TIMEOUT');
       });
-      if (nodes.length > 0 && this.#revision !== revision) break;
+      const wouldMixRevisions = nodes.length > 0 && this.#revision !== revision;
+      if (wouldMixRevisions) break;
       revision = this.#revision;
+
       const plan = nodePlanOf(record, verdict, { ...context, now: clock.now() });
       nodes.push(plan);
       bytes += sizeOf(plan);
-      if (late.aborted || bytes > maxPageBytes || clock.monotonic() >= endsAt) break;
+      if (pageTimeout.aborted) break;
+      if (bytes > maxPageBytes) break;
+      if (clock.monotonic() >= endsAt) break;
     }
     return { nodes, revision };
   }
 
+  /** Reuses the node's stored assessment if `basis` shows that it is still valid, or else evaluates the node. */
   async #verdict(record: NodeRecord, evaluation: PlanEvaluation, basis: Basis | undefined): Promise<Verdict> {
     const { candidate, clock } = this.#options;
     // A stored verdict needs no I/O, so nothing else would yield to the event loop.
     await setImmediate();
-    const isReusable = basis?.site.set?.revision === this.#revision && basis.supports(record);
-    const stored = isReusable ? storedVerdict(record, clock.now()) : undefined;
-    if (stored !== undefined) return stored;
+    const isBasisCurrent = basis?.site.set?.revision === this.#revision;
+    if (isBasisCurrent && basis.supports(record)) {
+      const stored = storedVerdict(record, clock.now());
+      if (stored !== undefined) return stored;
+    }
     const verdict = await this.evaluator.verdict(record, evaluation);
     const brokenBy = await candidate?.whyBroken(record, verdict, evaluation);
     return brokenBy === undefined ? verdict : { ...verdict, brokenBy };
   }
+}
+
+/** Narrows a selection to its confirmed nodes. The result selects nothing if it asks only for other states. */
+function onlyConfirmed(selection: NodeSelection): NodeSelection {
+  const requestedStates = selection.states ?? ['CONFIRMED'];
+  return { ...selection, states: requestedStates.filter((state) => state === 'CONFIRMED') };
 }

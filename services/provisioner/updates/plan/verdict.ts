@@ -35,6 +35,7 @@ import {
 import type { Effects } from './effects.js';
 import type { PredictedFailure } from './predict-failure.js';
 
+/** The predicted result of one node's update. */
 export type Verdict = Partial<PathChanges> & {
   readonly result: PredictedFailure['result'] | 'UNCHANGED' | 'CHANGED' | 'UNKNOWN';
   readonly reason?: string;
@@ -46,12 +47,13 @@ export type Verdict = Partial<PathChanges> & {
   readonly previousProfile?: string | undefined;
   /** For a node that cannot be compared: the reason with which its update would fail all the same. */
   readonly hiddenFailure?: string | undefined;
-  /** As in an assessment. */
+  /** The node's failed update, if the site would now deliver other content. */
   readonly supersedes?: RunId | undefined;
   /** For a candidate: the reason with which it breaks the node. */
   readonly brokenBy?: string;
 };
 
+/** A node's entry in a plan. */
 export type NodePlan = Verdict & {
   readonly identity: Identity;
   readonly modifiedPaths?: readonly string[];
@@ -78,6 +80,7 @@ const unknownMessages = {
   PLAN_TIMEOUT: "the node's evaluation did not finish before the call's deadline",
 } as const;
 
+/** Returns an UNKNOWN verdict with the message for its reason. */
 export function unknown(reason: keyof typeof unknownMessages): Verdict {
   return { result: 'UNKNOWN', reason, message: unknownMessages[reason] };
 }
@@ -85,7 +88,8 @@ export function unknown(reason: keyof typeof unknownMessages): Verdict {
 /** Returns a verdict if the node may have either the old or the new files. Its reason is the code of the node's finding. */
 export function uncertainVerdict(record: NodeRecord): Verdict | undefined {
   if (!hasUncertainFiles(record)) return undefined;
-  return unknown(unansweredUpdate(record) === undefined ? 'UPDATE_UNCONFIRMED' : 'UPDATE_UNANSWERED');
+  if (unansweredUpdate(record) !== undefined) return unknown('UPDATE_UNANSWERED');
+  return unknown('UPDATE_UNCONFIRMED');
 }
 
 /**
@@ -101,18 +105,27 @@ export function supersededUpdate(
 ): RunId | undefined {
   const failure: Pick<RecordedUpdate, 'runId' | 'fingerprint'> | undefined =
     lastFailedUpdate(record) ?? currentFallback(record);
+  if (failure === undefined) return undefined;
   // The other views cannot see that a helper was reverted, so only an update ends that finding.
-  if (failure === undefined || (result === 'UNCHANGED' && profile === undefined)) return undefined;
+  const isUnchangedByHelper = result === 'UNCHANGED' && profile === undefined;
+  if (isUnchangedByHelper) return undefined;
+
   const sent = stored.find((each) => configurationIdOf(each) === failure.runId);
-  if (sent && digests) return isDeepStrictEqual(sent.digests, digests) ? undefined : failure.runId;
+  if (sent && digests) {
+    const isSameContent = isDeepStrictEqual(sent.digests, digests);
+    return isSameContent ? undefined : failure.runId;
+  }
+  // Without the digests of both sides, compare the fingerprints.
   const planned = parseFingerprint(failure.fingerprint);
-  return planned && fingerprint && !isPlanned(planned, fingerprint) ? failure.runId : undefined;
+  if (planned === undefined || fingerprint === undefined) return undefined;
+  return isPlanned(planned, fingerprint) ? undefined : failure.runId;
 }
 
 /** Condenses a verdict for the node's record. */
 export function assessmentOf(record: NodeRecord, verdict: Verdict, authorities: Authorities): Assessment {
   const { supersedes } = verdict;
-  return { ...conditionFor(record, verdict, authorities), ...(supersedes && { supersedes }) };
+  const assessment = conditionFor(record, verdict, authorities);
+  return supersedes ? { ...assessment, supersedes } : assessment;
 }
 
 /**
@@ -121,8 +134,10 @@ export function assessmentOf(record: NodeRecord, verdict: Verdict, authorities: 
  */
 export function storedVerdict(record: NodeRecord, now: number): Verdict | undefined {
   const { profile, assessment, update } = record;
-  if (profile === undefined || assessment?.inputs?.profile !== profile) return undefined;
-  if (isOpen(update) || !isUpToDate(conditionOf(record, now))) return undefined;
+  if (profile === undefined) return undefined;
+  if (assessment?.inputs?.profile !== profile) return undefined;
+  if (isOpen(update)) return undefined;
+  if (!isUpToDate(conditionOf(record, now))) return undefined;
   return { result: 'UNCHANGED', profile, supersedes: assessment.supersedes };
 }
 
@@ -148,6 +163,7 @@ function conditionFor({ installation }: NodeRecord, verdict: Verdict, authoritie
   }
 }
 
+/** The state of the site and the request that {@link nodePlanOf} needs. */
 export interface PlanContext {
   readonly diagnose: Diagnose;
   readonly authorities: Authorities;
@@ -161,24 +177,28 @@ const failedUpdateCodes: readonly string[] = ['UPDATE_FAILED', 'UPDATE_UNANSWERE
 
 /** Returns a node's entry in a plan. */
 export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanContext): NodePlan {
-  const { modifiedPaths = [], modifiedCount = 0 } = reportedFiles(record, installedRun(record)) ?? {};
+  const files = reportedFiles(record, installedRun(record));
+  const { modifiedPaths = [], modifiedCount = 0 } = files ?? {};
+  const modifiedFields = modifiedCount > 0 ? { modifiedPaths, modifiedCount } : {};
   const clone = runningClone(record, context.now);
+  const cloneField = clone ? { clone } : {};
+
   // The stored assessment can predate the edit that this plan shows.
   const assessment = assessmentOf(record, compared, context.authorities);
-  const findings = context
-    .diagnose({ ...record, assessment })
-    .findings.filter(({ code }) => !rules[code].isPlanResult);
+  const diagnosis = context.diagnose({ ...record, assessment });
+  const findings = diagnosis.findings.filter(({ code }) => !rules[code].isPlanResult);
   const verdict = { ...compared, ...overridingVerdict(record, compared, findings) };
   const hasFailed = findings.some(({ code }) => failedUpdateCodes.includes(code));
+  const wouldSendSameContent = compared.supersedes === undefined && compared.result !== 'UNCHANGED';
   return {
     identity: record.identity,
     ...verdict,
-    ...(modifiedCount > 0 && { modifiedPaths, modifiedCount }),
-    ...(clone && { clone }),
+    ...modifiedFields,
+    ...cloneField,
     leftOutReason: whyLeftOut({ ...verdict, modifiedCount }, context),
     advice: adviceOf(verdict, modifiedCount),
     findings,
-    repeatsFailure: hasFailed && compared.supersedes === undefined && compared.result !== 'UNCHANGED',
+    repeatsFailure: hasFailed && wouldSendSameContent,
   };
 }
 
@@ -190,11 +210,12 @@ function overridingVerdict(
 ): Verdict | undefined {
   // Clients check for UPDATE_UNCONFIRMED before they advise another update, so it takes precedence.
   if (result === 'UNKNOWN') return uncertainVerdict(record);
-  const isReplaced = findings.some(({ code }) => code === 'REPLACEMENT_PENDING');
-  return isReplaced && result === 'UNCHANGED' ? unknown('REPLACEMENT_PENDING') : undefined;
+  if (result !== 'UNCHANGED') return undefined;
+  const mayBeReplaced = findings.some(({ code }) => code === 'REPLACEMENT_PENDING');
+  return mayBeReplaced ? unknown('REPLACEMENT_PENDING') : undefined;
 }
 
 function adviceOf({ result, reason = '' }: Verdict, modifiedCount: number): string {
-  if (result === 'UNCHANGED') return modifiedCount > 0 ? restoreAdvice : '';
-  return planAdvice.get(reason) ?? adviceFor(reason) ?? '';
+  if (result !== 'UNCHANGED') return planAdvice.get(reason) ?? adviceFor(reason) ?? '';
+  return modifiedCount > 0 ? restoreAdvice : '';
 }
