@@ -75,7 +75,7 @@ const table = {
     health: 'FAILING',
     title: 'with an unusable credential',
     meaning:
-      'A credential is missing, for another key or not yet valid. Ends when it is replaced, usually by a renewal',
+      'A credential is missing, does not match its key, or is not yet valid. Ends when it is replaced, usually by a renewal',
     advice: replaceCredentials,
     detect: credentials.credentialsUnusable,
   },
@@ -136,7 +136,7 @@ const table = {
     health: 'FAILING',
     title: 'waiting for a secret',
     meaning:
-      "The node's templates use a secret whose file is missing or unusable. In a cluster, the node's owner decides. Ends when the file is usable",
+      "The node's templates use a secret whose file is missing or unusable. In a cluster, only the file on the member that owns the node counts. Ends when the file is usable",
     advice: planAdvice.get('SECRET_MISSING') ?? '',
     groupAdvice: listReasons,
     isPlanResult: true,
@@ -189,7 +189,7 @@ const table = {
     health: 'FAILING',
     title: 'with a dropped service that may still be running',
     meaning:
-      'An update dropped a service from a managed node, and the hook that should stop it failed. Ends with a forced update, or when the profile has the service again. Agents older than 0.5.0 only log the failure',
+      'An update dropped a service from a managed node, and the hook that should stop it failed. Ends with a forced update, or when the profile has the service again',
     advice:
       'Stop the service on the node, whose log has the output of the hook. Then run "slipway update NAME --force" to clear this finding',
     detect: updates.serviceNotStopped,
@@ -216,7 +216,7 @@ const table = {
     health: 'WAITING',
     title: 'with a renewal that waits for the site to be reopened',
     meaning:
-      "After a restore, a renewal [could change a usable certificate's names](updates.md#renewals-after-a-restore). Ends when enrolment is opened, or when the certificate is replaced, unusable or past three quarters of its lifetime",
+      "After a restore, a renewal waits because it [could change a usable certificate's names](updates.md#renewals-after-a-restore). Ends when enrolment is opened, or when the certificate is replaced, unusable or past three quarters of its lifetime",
     advice:
       'Repeat the changes that you made since the backup, including those to certificate names. Then run "slipway identity open"',
     detect: credentials.renewalWaiting,
@@ -226,7 +226,7 @@ const table = {
     health: 'OUTDATED',
     title: 'missed an update',
     meaning:
-      'An update could not reach the node. Ends when the node is updated or provisioned, when you revert the change, or when the name is retired or forgotten. The advice says if the rollout still [delivers it](../guides/keep-nodes-current.md#absent-nodes)',
+      'An update could not reach the node. Ends when the node is updated or provisioned, when you revert the change, or when the name is retired or forgotten. `slipway why NAME` shows whether the rollout will still [deliver the update](../guides/keep-nodes-current.md#absent-nodes)',
     advice: 'Then run "slipway update NAME"',
     startsWithRemedy: true,
     detect: updates.updateMissed,
@@ -256,7 +256,7 @@ const table = {
     health: 'WAITING',
     title: 'deferred',
     meaning:
-      "No profile matches the node, or its profile, the helper, the signer or the node deferred its run. Ends with a run's other result",
+      "No profile matches the node, or the node's run was deferred by its profile, the helper, the signer or the node itself. Ends when a run has a different outcome",
     advice: 'The node is retried automatically. To retry now, run "slipway provision NAME"',
     inAnyState: true,
     detect: provisioning.provisioningDeferred,
@@ -369,7 +369,7 @@ const table = {
     health: 'WELL',
     title: 'whose name another machine claims',
     meaning:
-      'A machine with another key is refused the name. Anyone can claim a name, so the node is waiting only until its next check-in, and then well again. Ends with an approval, or three minutes without a claim',
+      'A machine with another key has claimed the name, and was refused. The health of the bound node is waiting until its next check-in shows that it was not replaced, and then well again. Ends with an approval, or three minutes without a claim',
     advice: refusalAdvice('KEY_MISMATCH'),
     inAnyState: true,
     detect: machines.nameClaimed,
