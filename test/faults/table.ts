@@ -1,5 +1,5 @@
 // The failure matrix: the expected result of each fault at each step of a run. matrix/ tests every cell.
-// docs/development/failure-matrix.md describes the faults.
+// README.md in this folder describes the faults.
 
 import type { OutcomeKind } from '../../services/provisioner/model/outcome.js';
 
