@@ -1,5 +1,6 @@
 // Creates and verifies issuer chains. The organisation's key signs an issuer's key, and the issuer's key
-// signs the token. The `iss` and `tcs` claims carry the chain.
+// signs the token. The `iss` and `tcs` claims carry the chain. `tcs` is the organisation's signature and the issuer's,
+// in hex and joined by a dot. A chained token also has `issexp`, which is the expiry of its issuer's token.
 
 import { type KeyObject, sign, verify } from 'node:crypto';
 import { type Claims, formatUnixTime, textClaim, timeClaim } from './claims.js';

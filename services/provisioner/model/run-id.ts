@@ -21,6 +21,7 @@ export function createdAt(runId: RunId): number {
   return Number.parseInt(runId.slice(0, 8) + runId.slice(9, 13), 16);
 }
 
+/** The mark is an HMAC of the identity and the rest of the ID, keyed with the log's ID. */
 function marked(logId: string, identity: Identity, runId: RunId): RunId {
   const prefix = runId.slice(0, -markLength);
   const mark = createHmac('sha256', logId).update(`${identity} ${prefix}`).digest('hex');

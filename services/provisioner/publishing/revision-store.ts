@@ -17,7 +17,7 @@ const publicationSchema = z.object({
   isUndo: z.boolean(),
   /** Counts the site's publications, from 1. */
   sequence: z.int(),
-  /** The chunks have the keys `prefix/0`, `prefix/1` and so on. */
+  /** `SEQUENCE/UUID`. The chunks have the keys `prefix/0`, `prefix/1` and so on. */
   prefix: z.string(),
   /** The size of the archive. */
   bytes: z.int(),

@@ -1,5 +1,11 @@
 // The binary format of event and gap records, each keyed by its first sequence number. The fields that filters match
 // on precede the payload, so reading does not need to decode the event.
+//
+//   event   kind 1 (one byte), time, header length (16 bits), header, the event's protobuf bytes
+//   gap     kind 2 (one byte), time, last sequence number
+//
+// Numbers are big-endian. The time, in Unix milliseconds, and the sequence number are doubles. The header is UTF-8 text:
+// the type, identity, run ID, outcome and configuration digest, separated by NUL.
 
 import type { ProvisioningEvent } from '../model/event.js';
 import type { EventHeader, LogItem } from '../model/log-reader.js';

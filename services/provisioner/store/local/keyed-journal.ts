@@ -12,6 +12,10 @@ import { describeWriteError } from './disk.js';
 import { extendJournal, JournalFile } from './journal-file.js';
 import { type KeyedChange, MemoryKeyedStore } from './memory-keyed-store.js';
 
+/**
+ * The JSON of one line, to which journal-file.ts adds a checksum. The first line is `{format}`. Each later line is one
+ * transaction, which changes an entry, a counter or both. An incomplete last line is dropped with a warning.
+ */
 export type Entry = { readonly format: number } | KeyedChange;
 
 export const fileName = 'keyed.journal';

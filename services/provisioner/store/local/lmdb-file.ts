@@ -10,7 +10,9 @@ export type TimelineKey = [identity: string, number: number];
 
 export interface Tables {
   readonly root: RootDatabase<Buffer, string>;
+  /** The records of ../record.ts, by their first sequence number. */
   readonly events: Database<Buffer, number>;
+  /** Indexes `events` by identity. */
   readonly timelines: Database<Buffer, TimelineKey>;
 }
 

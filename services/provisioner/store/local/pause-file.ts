@@ -8,6 +8,7 @@ import { replaceFile, syncFolder } from '../../../../shared/files/replace-file.j
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { PauseRecord, PauseStore } from '../pause-store.js';
 
+/** Contains a {@link PauseRecord} as JSON. */
 const fileName = 'paused.json';
 
 export class PauseFile implements PauseStore {

@@ -8,6 +8,7 @@ import type { NodeRecord } from '../../model/node-record.js';
 import type { LoadedRecords, LogPosition } from '../node-record-store.js';
 import { type Activity, withActivity } from '../record-activity.js';
 
+/** The JSON of one line. The first line is `{format}`, and journal-file.ts adds each line's checksum. */
 export type Entry =
   | { readonly format: number }
   // Older releases take this for the format line, and skip it.

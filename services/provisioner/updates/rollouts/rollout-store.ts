@@ -23,8 +23,18 @@ export interface StoredClaim {
 
 type Store = Pick<KeyedStore, 'get' | 'list' | 'put' | 'delete'>;
 
+/** Keyed by the rollout's ID. head-format.ts defines the values. */
 const heads = 'rollouts';
+/**
+ * Has these keys, in which ID is the rollout's ID and N is the page's number:
+ *
+ * - `ID/nodes/N`: the selected names
+ * - `ID/fingerprints/N`: the plan fingerprints of those names
+ * - `ID/entries/N`: results that are no longer in the head
+ * - `ID/absences/DIGEST`: absent nodes that do not fit in the head
+ */
 const pages = 'rollout-pages';
+/** Keyed by the node's name. Each value is a {@link Claim}. */
 const claims = 'rollout-claims';
 
 /** A page of names or of their fingerprints. */
