@@ -1,5 +1,6 @@
 // Checks the manual against the code: settings, defaults, flags, metrics, codes, generated tables and links.
 
+import { readFileSync } from 'node:fs';
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 import { describe, expect, test } from 'vitest';
 import type { z } from 'zod';
@@ -13,7 +14,9 @@ import { durationMs } from '../../shared/config/durations.js';
 import { settingsOf } from '../../shared/config/schema.js';
 import { WaitCause } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
+import { productVersion } from '../../shared/telemetry/version.js';
 import { generatedPages } from '../docs/generated.js';
+import { previousRelease } from '../support/previous-release.js';
 import { Receiver } from '../support/webhooks/receiver.js';
 import { allPages, Page, quoted } from './manual-support.js';
 import { Site } from './provisioner-support.js';
@@ -106,6 +109,24 @@ test.each(generatedPages())('the generated tables in $path are up to date', ({ c
 test.each(allPages())('$path has no broken links', (page) => {
   expect(page.brokenLinks()).toEqual([]);
 });
+
+test('the changelog starts with this version and the release that the upgrade test builds', () => {
+  const versions = changelogSections().map((section) => section.split(/\s/)[0]);
+  expect(versions.slice(0, 2)).toEqual([productVersion(), previousRelease.version]);
+});
+
+test('each upgrade in the changelog has its required steps first, and then at most five highlights', () => {
+  for (const section of changelogSections().slice(0, -1)) {
+    const [, steps, highlights = ''] = section.split(/^### /m);
+    expect(steps).toMatch(/^Before you upgrade/);
+    expect(highlights).toMatch(/^Highlights/);
+    expect(highlights.match(/^- /gm)?.length ?? 0).toBeLessThanOrEqual(5);
+  }
+});
+
+function changelogSections(): string[] {
+  return readFileSync('CHANGELOG.md', 'utf8').split(/^## /m).slice(1);
+}
 
 type Metric = MetricObjectWithValues<MetricValue<string>>;
 
