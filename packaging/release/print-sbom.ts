@@ -1,13 +1,12 @@
 // Prints the release's bill of materials in CycloneDX format: the npm packages that ship, and the agent's Node.js.
 
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { pinnedNode } from '../agent/pinned-node.js';
 import { dashboardPackages } from '../dashboard-packages.js';
 
 interface Component {
   readonly 'bom-ref': string;
-  readonly name: string;
-  readonly properties?: readonly { readonly name: string }[];
   readonly [field: string]: unknown;
 }
 
@@ -22,6 +21,10 @@ interface Sbom {
   readonly dependencies: readonly Dependency[];
 }
 
+interface LockFile {
+  readonly packages: Readonly<Record<string, { readonly version: string; readonly dev?: true }>>;
+}
+
 /** Lists the whole lock file, because `--omit dev` also drops the packages that both the product and a tool need. */
 function lockFileSbom(): Sbom {
   const args = [
@@ -34,13 +37,25 @@ function lockFileSbom(): Sbom {
   return JSON.parse(execFileSync('npm', args, { encoding: 'utf8', maxBuffer: 64 * 2 ** 20 }));
 }
 
-/** Returns the component as it ships, or nothing if only the build or the tests use it. */
-function ifShipped(component: Component): Component[] {
-  // Scanners can skip a component that is marked as a development dependency.
-  if (dashboardPackages.includes(component.name))
-    return [{ ...component, scope: 'required', properties: [] }];
-  const isDevelopment = component.properties?.some(({ name }) => name === 'cdx:npm:package:development');
-  return isDevelopment ? [] : [component];
+/**
+ * Returns `NAME@VERSION` for each package that ships. npm's own mark is unreliable: if a tool and the product each have
+ * a copy of one version, npm describes only the first copy.
+ */
+function shippedPackages(): Set<string> {
+  const lockFile: LockFile = JSON.parse(readFileSync('package-lock.json', 'utf8'));
+  const shipped = new Set<string>();
+  for (const [path, { version, dev }] of Object.entries(lockFile.packages)) {
+    const name = path.replace(/^.*node_modules\//, '');
+    if (!dev || dashboardPackages.includes(name)) shipped.add(`${name}@${version}`);
+  }
+  return shipped;
+}
+
+function packageComponents({ components }: Sbom): Component[] {
+  const shipped = shippedPackages();
+  const packages = components.filter((component) => shipped.has(referenceOf(component)));
+  // Scanners can skip a component whose scope or properties mark it as a development dependency.
+  return packages.map((component) => ({ ...component, scope: 'required', properties: [] }));
 }
 
 function nodeComponent(architecture: string, sha256: string): Component {
@@ -63,7 +78,7 @@ function referenceOf(component: Component): string {
 
 function releaseSbom(sbom: Sbom): Sbom {
   const runtimes = Object.entries(pinnedNode.sha256).map((entry) => nodeComponent(...entry));
-  const components = [...sbom.components.flatMap(ifShipped), ...runtimes];
+  const components = [...packageComponents(sbom), ...runtimes];
   const product = referenceOf(sbom.metadata.component);
   const shipped = new Set([product, ...components.map(referenceOf)]);
   const dependencies = sbom.dependencies
