@@ -17,9 +17,9 @@ updates:
       # The types are those of the oldest supported Node.js.
       - dependency-name: "@types/node"
         update-types: ["version-update:semver-major"]
-      # These two are pinned as a pair, and are moved by hand.
-      - dependency-name: vite
-      - dependency-name: vitest
+      # vite and vitest are pinned as a pair, and are moved by hand. Security updates still arrive.
+      - dependency-name: "vite*"
+        update-types: ["version-update:semver-major", "version-update:semver-minor", "version-update:semver-patch"]
 
   - package-ecosystem: github-actions
     directory: /

@@ -8,15 +8,24 @@ on:
 permissions:
   contents: read
 
+env:
+  # With a mirror set, the build takes the agent's Node.js from no other source.
+  NODEJS_ORG_MIRROR: https://nodejs.org/dist
+
 jobs:
+  # A wrong tag or a failing build must stop the release before an image is pushed.
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 5
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
       - run: .ci/publish notes "$GITHUB_REF_NAME"
+      - run: npm run release
 
   test:
     needs: check
@@ -71,9 +80,6 @@ jobs:
         with:
           node-version: 24
       - run: npm run release
-        env:
-          # With a mirror set, the build takes the agent's Node.js from no other source.
-          NODEJS_ORG_MIRROR: https://nodejs.org/dist
       - uses: actions/attest@1e69f48acb82d1966a394da916b4c1698aa569d6 # v4.2.2
         with:
           subject-path: release/*

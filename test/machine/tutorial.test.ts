@@ -31,7 +31,7 @@ beforeAll(async () => {
 
   await site.run(`umask 077; ${block('slipway init')}`);
   await ready();
-  await site.run(`mkdir -p ${checkout} ~/.ssh`);
+  await site.run(`mkdir ${checkout}`);
   await site.writeFile(profilesFile, block('profiles:'));
   await site.run(apply);
   await site.run(block('slipway user-data'));

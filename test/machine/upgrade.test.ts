@@ -3,7 +3,7 @@
 
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { parseChecksums } from '../../cli/files/checksum-list.js';
@@ -19,7 +19,6 @@ const guide = blocksOf(projectRoot(), 'docs/guides/upgrade.md');
 const version = productVersion();
 const profilesFile = '/etc/slipway/profiles.yaml';
 const releaseUrl = 'http://site.slipway.test:8000';
-const installPrevious = `npm install --global ./release/slipway-${previousRelease.version}.tgz`;
 
 const previousCheckout = mkdtempSync(join(tmpdir(), 'slipway-previous-'));
 const { site, release, machine, serve, boot, ready, confirmed } = useMachines('upgrade');
@@ -52,7 +51,7 @@ beforeAll(async () => {
   const tutorial = blocksOf(previousCheckout, 'docs/tutorial.md');
 
   await site.start();
-  await site.runOnline(installPrevious);
+  await site.runOnline(`npm install --global ./release/slipway-${previousRelease.version}.tgz`);
   await serve('python3 -m http.server --directory release 8000 &');
   await site.run('slipway init /etc/slipway --host site.slipway.test --systemd');
   await ready();
@@ -127,7 +126,8 @@ test('a node upgrades its agent from the package, and keeps its key and its conf
   const status = async () => JSON.parse(await db.run('slipway agent status --json'));
   const { nodeKey, configurationDigest } = await status();
   const install = guide('apt-get install').replace('amd64', inspectRuntime(process.execPath).architecture);
-  await db.run(`curl --noproxy '*' -fsSO ${releaseUrl}/${install.split('./')[1]}${install}`);
+  await db.run(`curl --noproxy '*' -fsSO ${releaseUrl}/${basename(install.trim())}`);
+  await db.run(install);
 
   await expect.poll(async () => (await recordOf('db-1')).version, { interval: 1000 }).toBe(version);
   expect(await status()).toMatchObject({
@@ -142,9 +142,7 @@ test('a node upgrades its agent from the package, and keeps its key and its conf
 });
 
 test('the site goes back to the previous release with its backup, and renews an upgraded agent', async () => {
-  await site.run('systemctl stop slipway-discovery slipway-provisioner');
-  await site.runOnline(installPrevious);
-  await site.run('slipway restore /root/before-upgrade.tar.gz /etc/slipway --systemd --force');
+  await site.runOnline(guide('systemctl stop').replace('OLD', previousRelease.version));
   await ready();
   expect(await ask('version')).toMatchObject({ server: previousRelease.version });
   await expectRenewal();

@@ -121,7 +121,7 @@ export function userData(network: SiteNetwork, token: string): string {
 # User data for nodes. Keep it private: it contains the site's unlimited provisioning token.
 # "slipway user-data" prints user data with a limited token, and can install the agent.
 #
-# The image must contain the slipway-agent package. Build it with "npm run package" in a Slipway checkout, and
+# The image must contain the slipway-agent package. Take it from a release folder, and
 # install it when you build the image: apt-get install ./slipway-agent_*.deb
 
 write_files:
