@@ -131,10 +131,9 @@ function withReportedExpiry(rebuilt: NodeRecord, { installation }: NodeRecord): 
 }
 
 /** A subscriber that keeps each node's last summary has the records, apart from changes that wait for their event. */
-function checkMirror({ records }: SimulatedProvisioner, { history }: Simulation) {
+function checkMirror({ records }: SimulatedProvisioner, { summaries }: SimulatedStorage) {
   for (const record of records.all()) {
-    if (record.unannounced === undefined)
-      expect(history.lastSummaryOf(record.identity)).toEqual(summaryOf(record));
+    if (record.unannounced === undefined) expect(summaries.get(record.identity)).toEqual(summaryOf(record));
   }
 }
 
@@ -184,7 +183,7 @@ test(
             if (!provisioner?.isServing) continue;
             // A listing writes the records, so half of the steps leave them unwritten for a takeover to recover.
             await checkReplay(provisioner, storage, simulation);
-            checkMirror(provisioner, simulation);
+            checkMirror(provisioner, storage);
             if (storage.last % 2 === 0) await checkViews(provisioner, storage, simulation);
           }
           expect(simulation.errors).toEqual([]);

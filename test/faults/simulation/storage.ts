@@ -15,6 +15,8 @@ export class SimulatedStorage {
   readonly records = new MemoryRecordStore();
   logId: string = randomUUID();
   readonly events = recordedEvents(this);
+  /** The last summary of each node among the appended events. */
+  readonly summaries = new Map<string, ProvisioningEvent['node']>();
   readonly #items: LogEvent[] = [];
 
   get last(): number {
@@ -46,6 +48,7 @@ export class SimulatedStorage {
       eventEncoder({ site: 'default', provisioner })(event, { sequence, id: '', at }),
     );
     this.#items.push({ kind: 'EVENT', sequence, bytes, header: headerOf(event) });
+    if (event.node && 'identity' in event) this.summaries.set(event.identity, event.node);
   }
 
   async read(after: number, max: number): Promise<LogEvent[]> {
