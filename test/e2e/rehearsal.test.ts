@@ -200,7 +200,12 @@ test.each([
 
 test('points out a release that only arm64 nodes can take', extended, async () => {
   const arm64 = { url: 'https://releases.invalid/agent.tar.gz', sha256: 'ab'.repeat(32) };
-  const profile = { name: 'edge', match: { identity: '*' }, agent_release: { version: '9.0.0', arm64 } };
+  const profile = {
+    name: 'edge',
+    match: { identity: '*' },
+    files: [{ path: 'role', content: 'edge' }],
+    agent_release: { version: '9.0.0', arm64 },
+  };
   const demo = new Workspace({ 'profiles.yaml': JSON.stringify({ profiles: [profile] }) }).rehearse(
     identityFlags('edge-1'),
   );
