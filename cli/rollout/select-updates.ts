@@ -1,18 +1,17 @@
 // Finds the nodes that the provisioner's plan selects for `slipway update`, and reports the others.
 
-import { kindOfPart } from '../../services/provisioner/offline/codes.js';
 import { type NodeFilter, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
+import { type NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
 import { failedElsewhere, fetchPlan, planApiOf } from '../connection/plan.js';
 import { filterOf } from '../options/node-filter.js';
-import { movesToHelperWithoutDryRun, sectionOf } from '../presentation/plan/groups.js';
 import { withNodeProgress } from '../presentation/text/progress.js';
 import type { Terminal } from '../terminal.js';
 import type { MatchedNode } from './matched-node.js';
+import { warnAbout, warnAboutNodes } from './update-warnings.js';
 
 export interface UpdateSelection {
   readonly selected: readonly MatchedNode[];
@@ -50,8 +49,6 @@ const leftOutKeys: ReadonlyMap<string, keyof typeof reasons> = new Map([
   ['PROFILE_LOST', 'profileLost'],
   ['SECRET_MISSING', 'secretMissing'],
 ]);
-
-const shownNames = 10;
 
 /** Plans cover only confirmed nodes, so the plan for this filter has only the state of the profiles and settings. */
 export const noPlannedNodes: NodeFilter = filterOf({ state: [NodeState.SHUT_DOWN] });
@@ -130,67 +127,4 @@ function leftOutKey({ leftOutReason }: NodePlan): keyof typeof reasons {
 /** The records were read before the plan, which may have waited for an edit to be loaded. */
 function asPlanned(node: MatchedNode, plan: NodePlan | undefined): MatchedNode {
   return plan?.result === PlanResult.CHANGED ? { ...node, isOutdated: true } : node;
-}
-
-function warnAbout(text: string, identities: readonly string[], terminal: Terminal): void {
-  const names = identities.slice(0, shownNames).map((identity) => printable(identity));
-  const more = identities.length > shownNames ? ` and ${identities.length - shownNames} more` : '';
-  if (identities.length > 0) terminal.err(`warning: ${text} ${names.join(', ')}${more}\n`);
-}
-
-function warnAboutNodes(
-  selected: readonly MatchedNode[],
-  matching: readonly MatchedNode[],
-  plans: ReadonlyMap<string, NodePlan>,
-  terminal: Terminal,
-): void {
-  const warn = (text: string, nodes: readonly MatchedNode[]) =>
-    warnAbout(
-      text,
-      nodes.map(({ identity }) => identity),
-      terminal,
-    );
-  warn(
-    'an update that is forced or has other changes overwrites the local edits on',
-    selected.filter(({ hasLocalEdits }) => hasLocalEdits),
-  );
-  const planned = (nodes: readonly MatchedNode[], test: (plan: NodePlan) => boolean) =>
-    nodes.filter(({ identity }) => test(plans.get(identity) ?? NodePlan.create()));
-
-  warn(
-    'the update removes a certificate from',
-    planned(selected, ({ removed }) => removed.some((path) => kindOfPart(path)?.endsWith('_CERTIFICATE'))),
-  );
-  warn(
-    'every file, certificate and key that the helper does not return is removed from',
-    planned(selected, movesToHelperWithoutDryRun),
-  );
-  warn(
-    'these nodes have lost their profile, and keep their files; see slipway plan:',
-    planned(matching, ({ reason }) => reason === 'PROFILE_LOST'),
-  );
-  warn(
-    'these nodes wait for a secret, and keep their files; see slipway plan:',
-    planned(matching, ({ reason }) => reason === 'SECRET_MISSING'),
-  );
-  warn(
-    'no hook could undo a new service if it cut the node off; see slipway plan for',
-    planned(selected, ({ effects }) => (effects?.servicesWithoutUndo.length ?? 0) > 0),
-  );
-  warn(
-    'slipway plan predicts a failure for',
-    planned(selected, (plan) => sectionOf(plan) === PlanResult.FAILED),
-  );
-  warn(
-    'the same update has already failed on',
-    planned(selected, ({ repeatsFailure }) => repeatsFailure),
-  );
-  warn(
-    'an earlier update has no result yet on',
-    planned(selected, ({ reason }) => reason === 'UPDATE_UNCONFIRMED'),
-  );
-  warn(
-    'an update reaches only one machine for each of these cloned nodes:',
-    matching.filter(({ isCloned }) => isCloned),
-  );
 }

@@ -154,6 +154,13 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   const exported = join(admin.checkout, 'exported');
   await site.run('profiles', 'export', exported, '--revision', first);
   expect(await site.run('profiles', 'check', join(exported, 'profiles.yaml'))).toContain(first);
+
+  // The update's warnings come before the question, and only once.
+  admin.write({ ...files, 'profiles.yaml': profiles.replace(/.*certificate.*\n/, '') });
+  for (const answer of ['n', 'y']) {
+    const { err } = await admin.cli(['apply', admin.checkout], { answer });
+    expect(err.match(/removes a certificate from n1.test, n2.test/g)).toHaveLength(1);
+  }
 });
 
 test('a secret neither hides a broken template nor makes a good revision look bad', { timeout }, async () => {

@@ -35,6 +35,7 @@ import {
   type RolloutFlags,
   roll,
 } from '../../rollout/start.js';
+import { warnAboutNodes, withoutRepeatedWarnings } from '../../rollout/update-warnings.js';
 import { readCheckout } from '../../site/checkout.js';
 import { defaultProfilesFile } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
@@ -88,7 +89,7 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
       const local = flags.revision === undefined ? await readLocal(path, terminal) : undefined;
       await withRevisions(flags, terminal, async (provisioner) => {
         const candidate = local ?? (await readStored(provisioner, flags.revision));
-        const context = { flags, args, provisioner, terminal };
+        const context = { flags, args, provisioner, terminal: withoutRepeatedWarnings(terminal) };
         const matching = await findMatching(candidate.set, context);
         const matchesNone = matching.length === 0 && hasFilter(flags);
         if (matchesNone) terminal.err('warning: no node matches the filters, so none will be updated\n');
@@ -144,6 +145,7 @@ async function apply(
     selected: planned.plan.updatesEnabled ? updates.map(({ identity }) => identity) : [],
   };
   write(reviewText(review, flags.full === true, view));
+  warnAboutUpdate(review, matching, terminal);
   const action = describeAction(review, site, flags);
   if (review.selected.length > 0 && !profiles?.publication?.whyNone)
     await warnAboutObstacle(provisioner, terminal, true);
@@ -181,6 +183,13 @@ async function apply(
     context,
     ({ identity }) => !unreviewed.has(identity),
   );
+}
+
+function warnAboutUpdate({ plan }: Review, matching: readonly MatchedNode[], terminal: Terminal): void {
+  if (!plan.updatesEnabled) return;
+  const plans = new Map(plan.nodes.map((node) => [node.identity, node]));
+  const selected = matching.filter(({ identity }) => plans.get(identity)?.selected);
+  warnAboutNodes(selected, matching, plans, terminal);
 }
 
 /** Returns the nodes that the filters select. Those on the data file apply to the candidate's. */

@@ -52,7 +52,7 @@ function headline({ proposal: { id, currentId }, commit, publication }: Review):
   if (currentId === '') return `${name} is the site's first:`;
   if (currentId !== id) return `${name} replaces ${printable(currentId)}:`;
   return publication?.isRestored
-    ? `${name} is the one that was restored. Publishing confirms that no later one is lost.`
+    ? `${name} is the one that was restored. Publish it only if it is your latest revision.`
     : `${name} is current, but is not in use: ${printable(publication?.whyNone ?? '')}`;
 }
 
