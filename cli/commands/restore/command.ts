@@ -63,7 +63,7 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
       );
       if (present.length > 0 && !options.force)
         throw new CommandError(
-          `${site} is not empty. Nothing was changed. Choose another directory, or pass --force to replace the site and keep a copy of it.`,
+          `${site} is not empty. Nothing was changed. To replace the site there and keep a copy of it, pass --force.`,
         );
       const restored = await withProgress(terminal, (output, shown) =>
         cancelOnStop(output, shown, (progress) => restoreSite(file, site, options, output, progress)),
