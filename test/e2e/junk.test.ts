@@ -1,12 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { connect, createServer } from 'node:net';
 import { status } from '@grpc/grpc-js';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Stack } from '../../cli/demo/launch/stack.js';
 import { until } from '../../cli/demo/launch/until.js';
 import { NodeReport, ReportType } from '../../shared/gen/slipway/discovery/v1/registry.js';
 import { announce, connectRegistry, sendReport } from '../support/e2e/announce.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { failedRuns } from '../support/e2e/json-log.js';
 import { listenAnywhere } from '../support/e2e/listen.js';
 import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
 import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
@@ -44,7 +45,7 @@ test('each invalid node reply fails with its own reason and other nodes are stil
   const stack = await prepareKeylessStack({
     nodes,
     helper: testHelper('stamped.sh'),
-    // A long interval, so that each node is run only once.
+    // A long interval, so that few runs are repeated. A node whose slot is early in the interval still runs twice.
     discovery: { interval: '10m' },
     provisioner: { interval: '10m' },
   });
@@ -55,23 +56,31 @@ test('each invalid node reply fails with its own reason and other nodes are stil
   await untilConfirmed(stack, nodes, 60_000);
   expect(stateProblems(await nodesOnDisk(stack))).toEqual([]);
 
-  const expected = new Map([
-    ['REPLY_INVALID', 4],
-    ['IDENTITY_MISMATCH', 1],
-    ['NOT_PROVISIONING', 1],
-    ['MESSAGE_TOO_LARGE', 2],
-    ['UNREACHABLE', 1],
-  ]);
-  await expect
-    .poll(() => failures(stack), { timeout: 30_000, interval: 100 })
-    .toEqual(new Map([...expected].sort()));
+  const reasons = {
+    'no-message': 'REPLY_INVALID',
+    'no-boot': 'REPLY_INVALID',
+    'no-json': 'REPLY_INVALID',
+    'no-object': 'REPLY_INVALID',
+    'wrong-identity': 'IDENTITY_MISMATCH',
+    'configured-already': 'NOT_PROVISIONING',
+    'huge-version': 'MESSAGE_TOO_LARGE',
+    'huge-facts': 'MESSAGE_TOO_LARGE',
+    smtp: 'UNREACHABLE',
+  };
+  const expected = Object.entries(reasons).map(([name, reason]) => `${name}.example.net ${reason}`);
+  const failures = () => new Set(failedRuns(stack).map(({ identity, reason }) => `${identity} ${reason}`));
+  await expect.poll(failures, { interval: 100 }).toEqual(new Set(expected));
+  await vi.waitFor(async () => {
+    const samples = await stack.metrics('provisioner');
+    const counted = samples?.sumBy('reason', 'slipway_provisioner_runs_total', { outcome: 'FAILED' }) ?? [];
+    const inMetrics = [...counted].flatMap(([reason, runs]) => Array(runs).fill(reason));
+    expect(inMetrics.toSorted()).toEqual(
+      failedRuns(stack)
+        .map(({ reason }) => reason)
+        .toSorted(),
+    );
+  }, 30_000);
 });
-
-async function failures(stack: Stack): Promise<Map<string, number>> {
-  const samples = await stack.metrics('provisioner');
-  const failed = samples?.sumBy('reason', 'slipway_provisioner_runs_total', { outcome: 'FAILED' });
-  return new Map([...(failed ?? [])].sort());
-}
 
 /** Announces nodes that each return one invalid reply. */
 async function announceBadNodes(stack: Stack): Promise<void> {

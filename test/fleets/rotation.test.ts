@@ -10,7 +10,7 @@ import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
 import { isSignedBy, issuerInChain, openCompactToken, publicKeyOf } from '../support/e2e/compact-tokens.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { agentFlags } from '../support/e2e/init-stack.js';
-import { type LogLine, linesOf } from '../support/e2e/json-log.js';
+import { failedRuns } from '../support/e2e/json-log.js';
 import { LogLines } from '../support/e2e/log-lines.js';
 import { filesOfNodes } from '../support/e2e/node-files.js';
 import { connectDiscovery, listNodes, NodeWatch } from '../support/e2e/node-watch.js';
@@ -77,13 +77,15 @@ class Rotations {
     await this.#provisioner.untilLoggedBy(canSign, () => writeFileSync(chain, token));
   }
 
-  /** Overwrites the verification key with a truncated copy, and then with the same key in PEM format. */
-  async rewriteVerificationKey(): Promise<void> {
-    const { verificationKey: path, verificationKeyPem: pem } = this.#trust;
-    await this.#discovery.untilLoggedBy(logEvent('verification_key_invalid'), () =>
-      writeFileSync(path, halfOf(pem)),
-    );
-    writeFileSync(path, pem);
+  /** Discovery reads this key only when it verifies a token, so new nodes must report before it is repaired. */
+  truncateVerificationKey(): void {
+    writeFileSync(this.#trust.verificationKey, halfOf(this.#trust.verificationKeyPem));
+  }
+
+  /** Waits until discovery has rejected the truncated key, and then writes the same key in PEM format. */
+  async repairVerificationKey(): Promise<void> {
+    await this.#discovery.untilLogged(logEvent('verification_key_invalid'));
+    writeFileSync(this.#trust.verificationKey, this.#trust.verificationKeyPem);
   }
 
   async setSecrets(secrets: readonly string[]): Promise<void> {
@@ -129,13 +131,6 @@ class Rotations {
   }
 }
 
-/** Returns the log lines of failed runs. */
-function failedRuns(stack: Stack): LogLine[] {
-  return linesOf(stack.logFile('provisioner')).filter(
-    ({ event, outcome }) => event === 'run_finished' && outcome === 'FAILED',
-  );
-}
-
 test('provisions all of 500 nodes while the signing key, secret, TLS certificates and CA are rotated', {
   timeout: timeoutMs + 60_000,
 }, async () => {
@@ -172,7 +167,7 @@ test('provisions all of 500 nodes while the signing key, secret, TLS certificate
   await untilConfirmed(stack, 10, timeoutMs);
   await rotations.changeIssuer();
   await rotations.renewCertificates();
-  await rotations.rewriteVerificationKey();
+  rotations.truncateVerificationKey();
   await rotations.setSecrets([newSecret, oldSecret]);
   const middle = await startAnotherSwarm(stack, {
     name: 'middle',
@@ -188,6 +183,7 @@ test('provisions all of 500 nodes while the signing key, secret, TLS certificate
       '8s',
     ],
   });
+  await rotations.repairVerificationKey();
   await rotations.changeIssuerInPlace();
   await rotations.setAuthorities(oldCa + newCa);
 

@@ -2,6 +2,7 @@
 
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
+import { promisify } from 'node:util';
 import { credentials, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
@@ -28,6 +29,8 @@ test('a call that times out in its handler may have had an effect', async () => 
       }),
     },
   });
+  // On a busy machine, connecting can take longer than the call's deadline.
+  await promisify(agent.waitForReady.bind(agent))(Infinity);
   await expect(identify(agent, 150)).rejects.toMatchObject({
     code: status.DEADLINE_EXCEEDED,
     neverConnected: false,

@@ -39,3 +39,10 @@ export function untilRunEnded(stack: Stack, identity: string): Promise<LogLine> 
   const log = stack.logFile('provisioner' satisfies ServiceName);
   return untilLine(log, (line) => line.identity === identity && line.event === 'run_finished');
 }
+
+/** Returns the log lines of failed runs. */
+export function failedRuns(stack: Stack): LogLine[] {
+  return linesOf(stack.logFile('provisioner')).filter(
+    ({ event, outcome }) => event === 'run_finished' && outcome === 'FAILED',
+  );
+}
