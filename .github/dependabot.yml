@@ -19,7 +19,8 @@ updates:
         update-types: ["version-update:semver-major"]
       # vite and vitest are pinned as a pair, and are moved by hand. Security updates still arrive.
       - dependency-name: "vite*"
-        update-types: ["version-update:semver-major", "version-update:semver-minor", "version-update:semver-patch"]
+        update-types:
+          ["version-update:semver-major", "version-update:semver-minor", "version-update:semver-patch"]
 
   - package-ecosystem: github-actions
     directory: /
