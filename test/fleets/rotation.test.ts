@@ -46,6 +46,7 @@ const tlsUnusable = logEvent('tls_files_invalid');
 class Rotations {
   readonly #stack: Stack;
   readonly #trust: RotatingTrust;
+  readonly #verificationKeyPem: string;
   readonly #issuer: RotatingIssuer;
   readonly #discovery: LogLines;
   readonly #provisioner: LogLines;
@@ -53,6 +54,7 @@ class Rotations {
   constructor(stack: Stack, trust: RotatingTrust, issuer: RotatingIssuer) {
     this.#stack = stack;
     this.#trust = trust;
+    this.#verificationKeyPem = trust.verificationKeyPem;
     this.#issuer = issuer;
     this.#discovery = new LogLines(stack.logFile('discovery'));
     this.#provisioner = new LogLines(stack.logFile('provisioner'));
@@ -79,13 +81,13 @@ class Rotations {
 
   /** Discovery reads this key only when it verifies a token, so new nodes must report before it is repaired. */
   truncateVerificationKey(): void {
-    writeFileSync(this.#trust.verificationKey, halfOf(this.#trust.verificationKeyPem));
+    writeFileSync(this.#trust.verificationKey, halfOf(this.#verificationKeyPem));
   }
 
   /** Waits until discovery has rejected the truncated key, and then writes the same key in PEM format. */
   async repairVerificationKey(): Promise<void> {
     await this.#discovery.untilLogged(logEvent('verification_key_invalid'));
-    writeFileSync(this.#trust.verificationKey, this.#trust.verificationKeyPem);
+    writeFileSync(this.#trust.verificationKey, this.#verificationKeyPem);
   }
 
   async setSecrets(secrets: readonly string[]): Promise<void> {

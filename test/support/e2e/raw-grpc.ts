@@ -94,7 +94,7 @@ export class RawChannel {
         passThrough,
         request,
         metadataOf(entries),
-        { deadline: Date.now() + 20_000 },
+        { deadline: Date.now() + 90_000 },
         (error, reply) => (error === null && reply ? resolve(reply) : reject(refused(error))),
       );
     });
