@@ -66,7 +66,7 @@ function fetchArchive(name: string, architecture: string, output: string, env: N
   const url = `${base}/v${pinnedNode.version}/${name}.tar.gz`;
   const fetched = { source: url.replace(/\/\/[^/]*@/, '//'), problem: download(url, output, env) };
   if (fetched.problem === undefined) return fetched;
-  // A user who names a mirror expects no other source.
+  // If a mirror is set, it is the only permitted source.
   if (mirror) return fetched;
   const spec = `node-linux-${architecture}@${pinnedNode.version}`;
   if (downloadFromNpm(spec, output, env)) return { source: `the npm package ${spec}` };
