@@ -13,12 +13,12 @@ const seed = 'ab'.repeat(32);
 const ca = await newCa('site');
 const currentPin = { slipway_ca_sha256: ca.pin.caSha256, slipway_ca_key_sha256: ca.pin.caKeySha256 };
 
-async function renew(claims: object) {
+async function renew(claims: object, tokenInUserData?: string) {
   const site = temporaryDirectory();
   const oldToken = await signToken(claims, parseSigningKey(seed));
   writeFileSync(siteFile(site, sitePaths.signingKey), seed);
   writeFileSync(siteFile(site, sitePaths.token), `${oldToken}\n`);
-  writeFileSync(siteFile(site, sitePaths.userData), `token: ${oldToken}`);
+  writeFileSync(siteFile(site, sitePaths.userData), `token: ${tokenInUserData ?? oldToken}`);
   const renewal = await renewToken(site, ca.certificate, new Date(nowSeconds * 1000));
   const token = readFileSync(siteFile(site, sitePaths.token), 'utf8');
   const userData = readFileSync(siteFile(site, sitePaths.userData), 'utf8');
@@ -35,10 +35,17 @@ test.each([
 });
 
 test('renews a due token with the same lifetime, also in the user data, and adds no pin', async () => {
-  const { token, userData } = await renew({ iat: nowSeconds - 60, exp: nowSeconds + 40 });
+  const { renewal, token, userData } = await renew({ iat: nowSeconds - 60, exp: nowSeconds + 40 });
   expect(decodeJwt(token)).toMatchObject({ iat: nowSeconds, exp: nowSeconds + 100 });
   expect(decodeJwt(token)).not.toHaveProperty('extensions');
   expect(userData).toBe(`token: ${token}`);
+  expect(renewal?.note).not.toContain(sitePaths.userData);
+});
+
+test('reports user data that has another token, and leaves it unchanged', async () => {
+  const { renewal, userData } = await renew({ iat: nowSeconds - 60, exp: nowSeconds + 40 }, 'another');
+  expect(renewal).toMatchObject({ state: 'renewed', note: expect.stringContaining(sitePaths.userData) });
+  expect(userData).toBe('token: another');
 });
 
 test('replaces the pin of another CA, and adds no expiry', async () => {

@@ -45,18 +45,26 @@ export async function renewToken(
   const newClaims = reissuedClaims(withPin(oldClaims, pin), issuedAt, expiresAt);
   const newToken = await signToken(newClaims, parseSigningKey(key));
 
-  const userDataPath = siteFile(site, sitePaths.userData);
-  const oldUserData = await readIfExists(userDataPath);
-  const newUserData = oldUserData?.replaceAll(oldToken.trim(), newToken);
-  if (newUserData?.includes(newToken))
-    await writeAtomically({ path: userDataPath, text: newUserData, isPrivate: true }, true);
+  const warning = await replaceInUserData(site, oldToken.trim(), newToken);
   await writeAtomically({ path, text: newToken, isPrivate: true }, true);
-  return {
-    path,
-    state: 'renewed',
-    until: expiresAt * 1000,
-    note: 'Put the new token into the images that have the old one.',
-  };
+  const nextStep = 'Put the new token into the images that have the old one.';
+  const note = warning === undefined ? nextStep : `${nextStep} ${warning}`;
+  return { path, state: 'renewed', until: expiresAt * 1000, note };
+}
+
+/** Returns a warning if the user data lacks the old token, as after an edit or an interrupted renewal. */
+async function replaceInUserData(
+  site: string,
+  oldToken: string,
+  newToken: string,
+): Promise<string | undefined> {
+  const path = siteFile(site, sitePaths.userData);
+  const userData = await readIfExists(path);
+  if (userData === undefined) return undefined;
+  if (!userData.includes(oldToken))
+    return `${path} was not updated, because it does not contain the old token. If you use that file, replace its token yourself.`;
+  await writeAtomically({ path, text: userData.replaceAll(oldToken, newToken), isPrivate: true }, true);
+  return undefined;
 }
 
 /** The period ends at Infinity if the token never expires. */
