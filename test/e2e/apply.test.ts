@@ -136,6 +136,7 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   expect(failed).toMatchObject({ code: 1, published: true, broken: [], undoRevision: third });
   expect(failed.text).toContain(`slipway apply --revision ${third}\n`);
   expect(await site.run('status')).toContain(`slipway apply --revision ${third}`);
+  expect(await site.run('why', 'n1.test')).toMatch(/publish\s+them\s+first/);
   admin.write({ 'templates/motd': 'still bad' });
   const failedFix = await admin.apply();
   expect(failedFix).toMatchObject({ code: 1, published: true, undoRevision: third });

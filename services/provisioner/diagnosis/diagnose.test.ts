@@ -158,6 +158,20 @@ it.each([
   expect(problems({ update: attempt('FAILED', now, 'HELPER_EXIT') }, site)[0]?.advice).toMatch(advice);
 });
 
+it.each([
+  ['ACTIVATION_FAILED', true],
+  ['PROFILE_FAILED', true],
+  ['PROFILE_LOST', true],
+  ['HELPER_EXIT', false],
+])('advises publishing after %s only if an edit could help and the site publishes', (reason, needsEdit) => {
+  const advisesApply = (isPublishing: boolean) => {
+    const [finding] = problems({ update: attempt('FAILED', now, reason) }, { isPublishing });
+    return finding?.advice.includes('"slipway apply"');
+  };
+  expect(advisesApply(true)).toBe(needsEdit);
+  expect(advisesApply(false)).toBe(false);
+});
+
 describe('a claim on the name', () => {
   const claimed = (firstAt: number, lastAt = now) => ({
     claims: new Map([

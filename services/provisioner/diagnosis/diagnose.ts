@@ -46,7 +46,7 @@ export function diagnose(record: NodeRecord, site: SiteState, now: number): Node
 function findingOf(
   code: FindingCode,
   { cause, details = '', reason = '', since, remedy, advice }: Occurrence,
-  { record }: Subject,
+  { record, site }: Subject,
   mostUrgent: Finding | undefined,
 ): Finding<FindingCode> {
   const rule = rules[code];
@@ -61,8 +61,16 @@ function findingOf(
     details,
     reason,
     since,
-    advice: steps.replaceAll(/\bNAME\b/g, () => record.identity),
+    advice: withPublishing(steps, site).replaceAll(/\bNAME\b/g, () => record.identity),
   };
+}
+
+/** Adds the step that publishes an edit. Without it, a retry would send the failed revision again. */
+function withPublishing(advice: string, site: SiteState): string {
+  if (!site.isPublishing || advice.includes('"slipway apply"')) return advice;
+  const suggestsEdit = /\b(profiles?|template|agent_release)\b/.test(advice);
+  if (!suggestsEdit) return advice;
+  return joinSentences(advice, 'If you edit the profiles, publish them first with "slipway apply"');
 }
 
 /** Starts the advice with the step that must come first, if one of its commands would fail now. */

@@ -16,6 +16,7 @@ export interface SiteWatchOptions {
   readonly loadRollouts: () => Promise<RolloutState>;
   readonly assessor?: () => { prepareView(): Promise<void>; isStale(record: NodeRecord): boolean };
   readonly areProfilesInvalid: () => boolean;
+  readonly isPublishing?: boolean;
   readonly lacksRevision?: () => boolean;
   readonly isEnrolmentClosed: () => boolean;
   readonly isPaused: () => boolean;
@@ -54,6 +55,7 @@ export class SiteWatch {
       awaitsAssessment: (record: NodeRecord) =>
         Boolean(assessor?.isStale(record) || staleElsewhere?.has(record.identity)),
       areProfilesInvalid: areProfilesInvalid(),
+      isPublishing: this.#options.isPublishing ?? false,
       lacksRevision: lacksRevision?.() ?? false,
       isEnrolmentClosed: isEnrolmentClosed(),
       isPaused: isPaused(),

@@ -30,6 +30,8 @@ export interface SiteState {
   /** Returns true if the node's inputs have changed since its stored assessment. */
   awaitsAssessment?(record: NodeRecord): boolean;
   readonly areProfilesInvalid: boolean;
+  /** True if the profiles come from published revisions instead of files. */
+  readonly isPublishing?: boolean;
   /** True if the site publishes its profiles, and has no revision in use. */
   readonly lacksRevision?: boolean;
   readonly isEnrolmentClosed: boolean;

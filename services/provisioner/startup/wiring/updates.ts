@@ -161,12 +161,13 @@ export function createSiteWatch(
   isPaused: () => boolean,
   assessor: () => Assessor,
 ): SiteWatch {
-  const { profiles, clock } = base;
+  const { config, profiles, clock } = base;
   return new SiteWatch({
     listRefusals: (query) => refusals.list(query),
     assessor,
     loadRollouts: () => pending.load(),
     isEnrolmentClosed: () => nodeKeys.enrolmentSwitch.isClosed,
+    isPublishing: config.publish,
     lacksRevision: () => profiles?.current.whyNone !== undefined,
     areProfilesInvalid: () => Boolean(profiles?.status.problem),
     isPaused,
