@@ -247,7 +247,13 @@ export async function createApp(
         }),
         events,
         webhookService(webhooks, provisioner.events, log),
-        operatorService(provisioner.revocations.operators, trust.tls, config.member?.name, log),
+        operatorService(
+          provisioner.revocations.operators,
+          trust.tls,
+          config.member?.name,
+          log,
+          trust.tokenRevocations,
+        ),
         tokenService({
           joinRules: config.join,
           nodeDiscovery: config.node_discovery ?? [],

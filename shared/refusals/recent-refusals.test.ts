@@ -28,3 +28,13 @@ test('stays bounded in a flood, which does not evict other reasons', () => {
   expect(refusals.list({ ...all, identity: 'n1' }).refusals).toHaveLength(1);
   expect(refusals.list({ ...all, identity: 'flood1499' }).refusals[0]?.message).toHaveLength(512);
 });
+
+test('no longer lists a machine as pending once it is refused for a revoked token', () => {
+  const refusals = new RecentRefusals(new FakeClock(), 'discovery');
+  const claim = { identity: 'n1', source: '192.0.2.1', message: '' };
+  for (const nodeKey of ['a', 'b']) refusals.record({ ...claim, nodeKey, reason: 'KEY_MISMATCH' });
+  refusals.record({ ...claim, nodeKey: 'a', reason: 'TOKEN_REVOKED' });
+  expect(refusals.list({ identity: '', limit: 10, pending: true }).refusals).toMatchObject([
+    { nodeKey: 'b' },
+  ]);
+});

@@ -3,6 +3,8 @@
 import type { Clock } from '../async/clock.js';
 import { TtlCache } from '../async/ttl-cache.js';
 import { clip } from '../text.js';
+import type { TokenNames } from '../trust/revoked-tokens.js';
+import type { TokenRevocations } from '../trust/token-revocations.js';
 
 export interface RefusedNode {
   readonly reason: string;
@@ -15,6 +17,8 @@ export interface RefusedNode {
   readonly nodeKey?: string | undefined;
   /** True if this process has verified the machine's token and secret. It is not sent to other processes. */
   readonly hasValidToken?: boolean | undefined;
+  /** The token that the machine presented to this process. It is not sent to other processes. */
+  readonly token?: TokenNames | undefined;
 }
 
 /** The reasons that an operator's approval overcomes. */
@@ -67,19 +71,27 @@ export class RecentRefusals {
   readonly #clock: Clock;
   readonly #service: string;
   readonly #byReason = new Map<string, TtlCache<string, Refusal>>();
+  readonly #revocations: Pick<TokenRevocations, 'find'> | undefined;
 
-  constructor(clock: Clock, service: 'discovery' | 'provisioner') {
+  constructor(
+    clock: Clock,
+    service: 'discovery' | 'provisioner',
+    revocations?: Pick<TokenRevocations, 'find'>,
+  ) {
+    this.#revocations = revocations;
     this.#clock = clock;
     this.#service = service;
   }
 
   /** The reason must come from a fixed set. */
-  record({ reason, identity, source, message, nodeKey, hasValidToken }: RefusedNode): void {
+  record({ reason, identity, source, message, nodeKey, hasValidToken, token }: RefusedNode): void {
     const nodes =
       this.#byReason.get(reason) ??
       new TtlCache<string, Refusal>(this.#clock, { maxEntries: maxNodesPerReason, ttlMs: retentionMs });
     this.#byReason.set(reason, nodes);
     const key = `${identity} ${nodeKey ?? source}`;
+    // The advice for the machine's earlier refusals is to approve it.
+    if (reason === 'TOKEN_REVOKED') for (const each of pendingReasons) this.#byReason.get(each)?.delete(key);
     const lastAt = this.#clock.now();
     const { count = 0, firstAt = lastAt } = nodes.get(key) ?? {};
     nodes.set(key, {
@@ -89,6 +101,7 @@ export class RecentRefusals {
       message: clip(message, maxMessageBytes),
       ...(nodeKey !== undefined && { nodeKey }),
       ...(hasValidToken && { hasValidToken }),
+      ...(token !== undefined && { token }),
       count: count + 1,
       firstAt,
       lastAt,
@@ -104,13 +117,23 @@ export class RecentRefusals {
   }
 
   list({ identity, limit, pending }: RefusalQuery): RefusalList {
-    const all = [...this.#byReason.values()].flatMap((nodes) => [...nodes.values()].reverse());
+    const all = [...this.#byReason.values()]
+      .flatMap((nodes) => [...nodes.values()].reverse())
+      .map((each) => this.#withRevocation(each));
     const refusals = all.filter(
       (each) =>
         (identity === '' || each.identity === identity) && (!pending || pendingReasons.has(each.reason)),
     );
     const reasons = all.map(({ reason, count, lastAt }) => ({ reason, nodes: 1, count, lastAt }));
     return mergeRefusals([{ refusals, reasons, unavailable: [] }], limit);
+  }
+
+  /** A revocation replaces the recorded reason, so that no view offers the machine for approval. */
+  #withRevocation(refusal: Refusal): Refusal {
+    if (refusal.token === undefined) return refusal;
+    const revocation = this.#revocations?.find(refusal.token);
+    if (revocation === undefined) return refusal;
+    return { ...refusal, reason: 'TOKEN_REVOKED', message: revocation.message, hasValidToken: false };
   }
 }
 

@@ -1,5 +1,6 @@
 // Reads and polls `revoked_tokens`: a file with one `sha256:FINGERPRINT` or `jti:ID` per line, and `#` comments.
 
+import { stat } from 'node:fs/promises';
 import type { Clock } from '../async/clock.js';
 import { ConfigError } from '../config-error.js';
 import { errorCode, messageOf } from '../errors.js';
@@ -18,7 +19,8 @@ export class RevocationListError extends Error {
 /** Entries in their canonical form. */
 export type RevocationList = ReadonlySet<string>;
 
-type TokenNames = Pick<ProvisioningClaims, 'fingerprint' | 'id'>;
+/** The values by which a token can be revoked. */
+export type TokenNames = Pick<ProvisioningClaims, 'fingerprint' | 'id'>;
 
 /** The content of a new list. */
 export const emptyRevocationList =
@@ -47,7 +49,7 @@ export async function readRevocationList(path: string): Promise<RevocationList> 
 }
 
 /** Adds every valid entry, even if it then throws because of an invalid line. */
-async function readEntries(path: string, entries: Set<string>): Promise<void> {
+export async function readEntries(path: string, entries: Set<string>): Promise<void> {
   const text = await readTextFileAsync(path, maxRevocationListBytes, { regularOnly: true }).catch(
     (cause: unknown) => {
       throw new RevocationListError(`${path} ${describeReadError(cause)}`, { cause });
@@ -73,6 +75,12 @@ function describeReadError(error: unknown): string {
   return `cannot be read: ${messageOf(error)}`;
 }
 
+/** Returns when the file last changed. Unlike mtime, ctime cannot be set to an earlier time by a copy. */
+async function changeTimeOf(path: string, clock: Clock): Promise<number> {
+  const stats = await stat(path).catch(() => undefined);
+  return Math.min(stats?.ctimeMs ?? Number.POSITIVE_INFINITY, clock.now());
+}
+
 export interface RevokedTokensOptions {
   readonly clock: Clock;
   readonly log: Pick<Logger, 'info' | 'warn'>;
@@ -86,6 +94,8 @@ export class RevokedTokens extends FilePoller {
   /** The result of the last read, and the file's version before it. */
   #lastRead: RevocationList;
   #version: string;
+  #earlyReads = 0;
+  readonly #listedAt = new Map<string, number>();
 
   private constructor(path: string, version: string, entries: RevocationList, options: RevokedTokensOptions) {
     super(options.clock);
@@ -109,7 +119,9 @@ export class RevokedTokens extends FilePoller {
   ): Promise<RevokedTokens | undefined> {
     if (path === undefined) return undefined;
     try {
-      return new RevokedTokens(path, await versionOf(path), await readRevocationList(path), options);
+      const file = new RevokedTokens(path, await versionOf(path), await readRevocationList(path), options);
+      file.#add(file.entries, await changeTimeOf(path, options.clock));
+      return file;
     } catch (cause) {
       if (!(cause instanceof RevocationListError)) throw cause;
       throw new ConfigError('the revoked tokens', [{ path: 'revoked_tokens', message: cause.message }], {
@@ -122,34 +134,58 @@ export class RevokedTokens extends FilePoller {
     return isRevoked(this.#entries, token);
   }
 
+  /**
+   * Returns undefined if the token is not listed. Entries have no time of their own, so the result is the time, in Unix
+   * milliseconds, of the first version of the file in which this process found the token.
+   */
+  listedAt(token: TokenNames): number | undefined {
+    if (!this.has(token)) return undefined;
+    const entries = [`sha256:${token.fingerprint}`, `jti:${token.id}`];
+    return Math.min(...entries.flatMap((entry) => this.#listedAt.get(entry) ?? []));
+  }
+
+  /** Like `refresh`, but removes no entry, because two polls in quick succession can find a file half rewritten. */
+  async loadAdditions(): Promise<void> {
+    this.#earlyReads += 1;
+    await this.refresh();
+    this.#earlyReads -= 1;
+  }
+
   get entries(): RevocationList {
     return this.#entries;
   }
 
   /** Additions apply at once, and removals when a second poll finds the file unchanged. */
   protected async poll(): Promise<void> {
-    const { log } = this.#options;
     const version = await versionOf(this.#path);
-    if (version !== '' && version === this.#version) {
-      this.#entries = this.#lastRead;
-      return;
-    }
+    if (version === '' || version !== this.#version) return await this.#read(version);
+    if (this.#earlyReads > 0 || this.#entries === this.#lastRead) return;
+    this.#entries = this.#lastRead;
+    for (const entry of this.#listedAt.keys()) if (!this.#entries.has(entry)) this.#listedAt.delete(entry);
+  }
+
+  #add(entries: RevocationList, at: number): void {
+    for (const entry of entries) if (!this.#listedAt.has(entry)) this.#listedAt.set(entry, at);
+    this.#entries = new Set(this.#listedAt.keys());
+  }
+
+  async #read(version: string): Promise<void> {
+    const { clock, log } = this.#options;
     const read = new Set<string>();
-    try {
-      await readEntries(this.#path, read);
+    const failure = await readEntries(this.#path, read).then(() => undefined, messageOf);
+    // A file that is being rewritten lacks entries for a moment, and one typo must not hold up a revocation.
+    if (read.size > 0) this.#add(read, await changeTimeOf(this.#path, clock));
+    if (failure === undefined) {
       this.#lastRead = read;
       this.#version = version;
       this.setProblem(undefined);
       const fields = { event: 'revoked_tokens_reloaded', entries: this.#lastRead.size };
       log.info(fields, `revoked_tokens ${this.#path} has changed and was read again`);
-    } catch (error) {
-      const problem = `${messageOf(error)}; the previous list stays in use, with any valid new entries`;
+    } else {
+      const problem = `${failure}; the previous list stays in use, with any valid new entries`;
       if (this.setProblem(problem))
         log.warn({ event: 'revoked_tokens_invalid' }, `revoked_tokens: ${problem}`);
       this.#version = '';
-    } finally {
-      // A file that is being rewritten lacks entries for a moment, and one typo must not hold up a revocation.
-      if (read.size > 0) this.#entries = new Set([...this.#entries, ...read]);
     }
   }
 }

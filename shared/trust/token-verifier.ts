@@ -4,9 +4,9 @@ import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { checkTimes } from './claims.js';
 import { type ProvisioningClaims, verifyProvisioningToken } from './provisioning-token.js';
-import type { RevokedTokens } from './revoked-tokens.js';
 import { isSameKey } from './same-key.js';
 import { isSignedBySeed } from './signed-by-seed.js';
+import { type RevocationFile, TokenRevocations } from './token-revocations.js';
 import { TrustError } from './trust-error.js';
 import type { VerificationKey } from './verification-key.js';
 
@@ -16,10 +16,10 @@ const maxSeedChecks = 20;
 /** Caches verified tokens until the key changes. Validity times and revocation are checked on every call. */
 export class TokenVerifier {
   /** The fingerprints of the tokens that were revoked through the API. None is ever removed. */
-  readonly revokedFingerprints = new Set<string>();
+  readonly revokedFingerprints: Set<string>;
+  readonly revocations: TokenRevocations;
   readonly #currentKey: () => Promise<VerificationKey>;
   readonly #cache: LRUCache<string, ProvisioningClaims>;
-  readonly #revoked: Pick<RevokedTokens, 'has'> | undefined;
   /** The key that verified each result. */
   readonly #verifiedBy = new WeakMap<ProvisioningClaims, VerificationKey>();
   #activeKey: VerificationKey | undefined;
@@ -28,12 +28,9 @@ export class TokenVerifier {
   #seedChecksLeft = maxSeedChecks;
 
   /** @param capacity the maximum number of cached tokens */
-  constructor(
-    currentKey: () => Promise<VerificationKey>,
-    capacity: number,
-    revoked?: Pick<RevokedTokens, 'has'>,
-  ) {
-    this.#revoked = revoked;
+  constructor(currentKey: () => Promise<VerificationKey>, capacity: number, revoked?: RevocationFile) {
+    this.revocations = new TokenRevocations(revoked);
+    this.revokedFingerprints = this.revocations.stored;
     this.#currentKey = currentKey;
     this.#cache = new LRUCache({ max: capacity });
   }
@@ -46,9 +43,8 @@ export class TokenVerifier {
    */
   async verify(token: string, now: number): Promise<ProvisioningClaims> {
     const claims = await this.#verifyCached(token, now);
-    if (this.#revoked?.has(claims)) throw new TrustError('REVOKED', 'the token is revoked (revoked_tokens)');
-    if (this.revokedFingerprints.has(claims.fingerprint))
-      throw new TrustError('REVOKED', 'the token is revoked (see "slipway token list")');
+    const revocation = this.revocations.find(claims);
+    if (revocation !== undefined) throw new TrustError('REVOKED', revocation.message);
     return claims;
   }
 
@@ -59,7 +55,7 @@ export class TokenVerifier {
    */
   isWithdrawn(claims: ProvisioningClaims, now: number): boolean {
     if (now >= (claims.expiresAt ?? Number.POSITIVE_INFINITY)) return true;
-    if (this.#revoked?.has(claims) || this.revokedFingerprints.has(claims.fingerprint)) return true;
+    if (this.revocations.find(claims) !== undefined) return true;
     const used = this.#verifiedBy.get(claims)?.key;
     const active = this.#activeKey?.key;
     return used !== active && !(used && active && isSameKey(active, used));

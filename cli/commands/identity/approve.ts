@@ -90,17 +90,21 @@ async function selectPending(
 }
 
 function describe(
-  { binding, previousNodeKey, wasPending }: ApproveIdentityResponse,
+  { binding, previousNodeKey, wasPending, overridesRevocation }: ApproveIdentityResponse,
   { identity }: ApproveIdentityRequest,
 ): string {
-  if (previousNodeKey === binding?.nodeKey) return `${identity} is already bound to ${previousNodeKey}.`;
-  const replaced = previousNodeKey === '' ? '' : `, in place of ${previousNodeKey}`;
+  if (previousNodeKey === binding?.nodeKey && !overridesRevocation)
+    return `${identity} is already bound to ${previousNodeKey}.`;
+  const revoked = overridesRevocation ? ' Its token is revoked, but this approval admits it.' : '';
+  const isSameKey = previousNodeKey === binding?.nodeKey;
+  const replaced = previousNodeKey === '' || isSameKey ? '' : `, in place of ${previousNodeKey}`;
   const undo = previousNodeKey === '' ? `forget ${identity}` : `approve ${identity} ${previousNodeKey}`;
-  const unseen = wasPending
-    ? ''
-    : ` This key was not pending under this name. If either is mistyped, run "slipway identity ${undo}".`;
+  const unseen =
+    wasPending || isSameKey
+      ? ''
+      : ` This key was not pending under this name. If either is mistyped, run "slipway identity ${undo}".`;
   const proof = binding?.awaitsJwt
     ? ' A join rule covers the name, so the machine still needs a valid JWT.'
     : '';
-  return `Approved ${identity} with the node key ${binding?.nodeKey}${replaced}.${proof}${unseen}`;
+  return `Approved ${identity} with the node key ${binding?.nodeKey}${replaced}.${revoked}${proof}${unseen}`;
 }

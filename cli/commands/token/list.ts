@@ -81,8 +81,11 @@ export function tokenLines(tokens: readonly TokenSummary[], view: View): string[
   return table(columns, rows, view);
 }
 
-function stateOf({ revokedAt, expiresAt, uses, usesSpent }: TokenSummary, { now }: View): string {
-  if (revokedAt !== undefined) return 'revoked';
+function stateOf(
+  { revokedAt, revokedByFile, expiresAt, uses, usesSpent }: TokenSummary,
+  { now }: View,
+): string {
+  if (revokedAt !== undefined || revokedByFile) return 'revoked';
   if (expiresAt !== undefined && expiresAt.getTime() <= now) return 'expired';
   return uses > 0 && usesSpent >= uses ? 'exhausted' : 'valid';
 }
@@ -92,9 +95,17 @@ function relativeTime(date: Date, { now }: View): string {
   return offsetMs > 0 ? `in ${formatRoughSpan(offsetMs)}` : `${formatRoughSpan(-offsetMs)} ago`;
 }
 
-function noteOf({ revokedBy, joinRule, requireApproval, ephemeral, identities }: TokenSummary): string {
+function noteOf({
+  revokedBy,
+  revokedByFile,
+  joinRule,
+  requireApproval,
+  ephemeral,
+  identities,
+}: TokenSummary): string {
   return [
     ...(revokedBy === '' ? [] : [`revoked by ${revokedBy}`]),
+    ...(revokedByFile ? ['in revoked_tokens'] : []),
     ...(joinRule === '' ? [] : [`join rule ${joinRule}`]),
     ...(requireApproval ? ['needs approval'] : []),
     ...(ephemeral === undefined ? [] : [`ephemeral (${formatDuration(fromDuration(ephemeral))})`]),

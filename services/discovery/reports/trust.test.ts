@@ -1,9 +1,12 @@
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
+import { keyFingerprint } from '../../../shared/trust/node-key.js';
 import { certificateSha256, signReport } from '../../../shared/trust/report-envelope.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
+import { identity } from '../../../test/support/node-events.js';
 import { Bindings } from '../registry/bindings.js';
 import { type Envelope, ReportTrust } from './trust.js';
 
@@ -132,4 +135,24 @@ describe('the token of a report', () => {
     const outcome = await trust({ tokens }).check({ signature: none, authorization: [] });
     expect(outcome).toMatchObject({ reason: 'SIGNATURE_INVALID' });
   });
+});
+
+it.each([
+  ['REVOKED', 'TOKEN_REVOKED'],
+  ['EXPIRED', 'KEY_MISMATCH'],
+] as const)('refuses a claim on a bound name whose token is %s with %s', async (fault, reason) => {
+  const { registry, clock } = new RegistryHarness();
+  const bound = { identity: identity('n1'), nodeKey: keyFingerprint(Buffer.of(1)) };
+  registry.bind({ ...bound, rebindableForMs: 0, retired: false, announce: false });
+  const checked = new ReportTrust({
+    clock,
+    maxBoots: 10,
+    certificateNeeded: false,
+    tokens: { verify: () => Promise.reject(new TrustError(fault, 'refused')) },
+    bindings: registry.bindings,
+  });
+  const claimant = { ...bound, nodeKey: keyFingerprint(Buffer.of(2)) };
+  expect(
+    await checked.authorise({ kind: 'SIGNED', sender: undefined }, ['Bearer token'], claimant),
+  ).toMatchObject({ reason });
 });

@@ -92,11 +92,20 @@ export class ReportTrust {
     const isBound = claimant !== undefined && bindings.accessOf(claimant) === 'BOUND';
     const trusted: Trusted = isBound
       ? { kind: 'TRUSTED', token: undefined }
-      : ((claimant && bindings.refusalOf(claimant)) ?? (await this.#checkToken(authorization, claimant)));
+      : await this.#checkUnbound(authorization, claimant);
     // Cache the key only now, because any client can sign with a certificate of its own.
     if (trusted.kind === 'TRUSTED' && sender !== undefined)
       this.#keys.use(sender.certificateSha256, sender.key);
     return trusted;
+  }
+
+  async #checkUnbound(authorization: readonly string[], claimant: Claimant | undefined): Promise<Trusted> {
+    const refusal = claimant && this.#options.bindings.refusalOf(claimant);
+    if (refusal === undefined) return await this.#checkToken(authorization, claimant);
+    if (refusal.reason !== 'KEY_MISMATCH') return refusal;
+    // KEY_MISMATCH would offer the machine for approval, and hide that its token is revoked.
+    const checked = await this.#checkToken(authorization, claimant);
+    return checked.kind === 'REFUSED' && checked.reason === 'TOKEN_REVOKED' ? checked : refusal;
   }
 
   async #checkToken(authorization: readonly string[], claimant: Claimant | undefined): Promise<Trusted> {

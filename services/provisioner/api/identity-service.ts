@@ -103,8 +103,13 @@ export function identityService(options: IdentityServiceOptions): ServedService 
       return mergePending([{ machines: converted, unavailable: [...unavailable] }]);
     }),
     approveIdentity: handler(approveSchema, async (approval, by) => {
-      const { before, after, wasPending } = await commands.approve(approval, by);
-      return { binding: wire(approval.identity, after), previousNodeKey: before?.nodeKey ?? '', wasPending };
+      const { before, after, wasPending, overridesRevocation } = await commands.approve(approval, by);
+      return {
+        binding: wire(approval.identity, after),
+        previousNodeKey: before?.nodeKey ?? '',
+        wasPending,
+        overridesRevocation: overridesRevocation || undefined,
+      };
     }),
     retireIdentity: handler(nameSchema, async ({ identity }, by) => ({
       binding: wire(identity, (await commands.retire(identity, by)).after),

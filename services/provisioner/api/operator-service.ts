@@ -14,6 +14,7 @@ import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
 import { maxRevocations, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
+import type { TokenRevocations } from '../../../shared/trust/token-revocations.js';
 import { storableText } from '../history/records/storable-text.js';
 import type { Revocations } from '../operator/revocations.js';
 import { choices, parseRequest } from './arguments.js';
@@ -25,6 +26,10 @@ const revokeSchema = z.object({
   keyHashes: choices(keyHashArgument, 500).refine((list) => list.length > 0, 'is empty'),
   name: z.string().transform((name) => storableText(name, 255)),
 });
+const listSchema = z.object({
+  tokenFingerprint: keyHashArgument.optional(),
+  tokenId: z.string().default(''),
+});
 
 /** @param member this provisioner's name in its cluster, if it has one */
 export function operatorService(
@@ -32,6 +37,7 @@ export function operatorService(
   tls: Tls | undefined,
   member: string | undefined,
   log: Logger,
+  tokenRevocations?: TokenRevocations,
 ): ServedService {
   const implementation: OperatorServiceServer = {
     revokeOperator: unary(log, async (request: unknown, context) => {
@@ -51,13 +57,16 @@ export function operatorService(
       const reach = await revocations.revoke(keyHashes, name, storableText(callerOf(context), 255));
       return { ...reach, enforcedBy: [member ? `member ${member}` : 'the provisioner', ...reach.enforcedBy] };
     }),
-    listRevokedOperators: unary(log, () => ({
-      revoked: [...revocations.all].map(([keyHash, { at, ...who }]) => ({
+    listRevokedOperators: unary(log, (request: unknown) => {
+      const { tokenFingerprint: fingerprint, tokenId: id } = parseRequest(listSchema, request);
+      const revoked = [...revocations.all].map(([keyHash, { at, ...who }]) => ({
         keyHash,
         ...who,
         time: new Date(at),
-      })),
-    })),
+      }));
+      if (fingerprint === undefined) return { revoked };
+      return { revoked, tokenRevoked: tokenRevocations?.find({ fingerprint, id }) !== undefined };
+    }),
   };
   return served(OperatorServiceService, implementation);
 }

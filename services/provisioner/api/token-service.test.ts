@@ -119,6 +119,7 @@ describe('IssueToken', () => {
     expect(claims).toMatchObject({ isLimited: true, maxUses: 1, expiresAt: (clock.now() + dayMs) / 1000 });
     expect(events.publish.mock.calls).toEqual([[{ type: 'TOKEN_ISSUED', by: '192.0.2.7', fingerprint }]]);
     expect((await store.get('issued-tokens', fingerprint))?.value).toEqual({
+      id: claims.id,
       by: '192.0.2.7',
       at: clock.now(),
       expiresAt: clock.now() + dayMs,

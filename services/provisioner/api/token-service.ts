@@ -231,7 +231,13 @@ function rethrowStoreError(cause: unknown): never {
   throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
 }
 
-function toSummary({ fingerprint, issued, revocation, usesSpent }: ListedToken): TokenSummary {
+function toSummary({
+  fingerprint,
+  issued,
+  revocation,
+  isRevokedByFile,
+  usesSpent,
+}: ListedToken): TokenSummary {
   return {
     fingerprint,
     issuedBy: issued?.by ?? '',
@@ -244,6 +250,7 @@ function toSummary({ fingerprint, issued, revocation, usesSpent }: ListedToken):
     ephemeral:
       issued?.ephemeralSeconds === undefined ? undefined : toDuration(issued.ephemeralSeconds * 1000),
     joinRule: issued?.joinRule ?? '',
+    revokedByFile: isRevokedByFile || undefined,
     revokedBy: revocation?.by ?? '',
     revokedAt: optionalTimestamp(revocation?.at),
   };

@@ -75,7 +75,8 @@ export function enrolmentPending({ record, site }: Subject): Detected {
     applicant === undefined
       ? undefined
       : refusalAdvice(applicant.reason, { identity, nodeKey: applicant.nodeKey });
-  return { cause: 'is not enrolled yet', details: message, advice };
+  const details = applicant?.reason === 'TOKEN_REVOKED' ? 'its token is revoked' : message;
+  return { cause: 'is not enrolled yet', details, advice };
 }
 
 export function provisioningDeferred({ record }: Subject): Detected {

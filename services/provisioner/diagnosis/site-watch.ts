@@ -12,6 +12,8 @@ export type RolloutState = Pick<SiteState, 'missedUpdates' | 'queuedIn'>;
 export interface SiteWatchOptions {
   /** Never rejects. */
   readonly listRefusals: (query: RefusalQuery) => Promise<RefusalList>;
+  /** Returns this process's own refusals, which include the applicants whose token has since been revoked. */
+  readonly ownRefusals?: () => readonly Refusal[];
   /** @throws the store's error */
   readonly loadRollouts: () => Promise<RolloutState>;
   readonly assessor?: () => { prepareView(): Promise<void>; isStale(record: NodeRecord): boolean };
@@ -88,9 +90,10 @@ export class SiteWatch {
     const applicants = refusals.filter(
       ({ reason }) => reason === 'APPROVAL_REQUIRED' || reason === 'ENROLMENT_CLOSED',
     );
+    const revoked = this.#options.ownRefusals?.().filter(({ reason }) => reason === 'TOKEN_REVOKED') ?? [];
     this.#refused = {
       claims: claimsOf(refusals),
-      applicants: new Map(applicants.reverse().map((each) => [each.identity, each])),
+      applicants: new Map([...applicants, ...revoked].reverse().map((each) => [each.identity, each])),
     };
   }
 

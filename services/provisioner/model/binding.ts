@@ -2,6 +2,7 @@
 
 import type { Identity } from '../../../shared/model/identity.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
+import type { TokenNames } from '../../../shared/trust/revoked-tokens.js';
 import type { JoinFailure, JoinPolicy, VerifiedJoin } from './join.js';
 import type { Outcome } from './outcome.js';
 import type { TpmFailure, TpmPolicy, VerifiedTpm } from './tpm.js';
@@ -30,12 +31,21 @@ export interface Binding {
   readonly join?: VerifiedJoin | undefined;
   /** Set from a first enrolment until the node is sent a configuration. */
   readonly provisional?: boolean | undefined;
+  /** Set while revoking the machine's token stops it: from any enrolment or approval until it accepts a configuration. */
+  readonly unconfigured?: Unconfigured | undefined;
   /** Set if a rebindable token enrolled the node. */
   readonly rebindable?: boolean | undefined;
   /** Set if an ephemeral token enrolled the name: the silence after which it is forgotten. */
   readonly ephemeralMs?: number | undefined;
   readonly rebindUntil?: number | undefined;
   readonly retired?: Retirement | undefined;
+}
+
+export interface Unconfigured {
+  /** The token of an approved machine, once it has presented one. */
+  readonly token?: TokenNames | undefined;
+  /** When an operator last approved the key by its fingerprint, which overrides earlier revocations. */
+  readonly verifiedAt?: number | undefined;
 }
 
 export interface Retirement {

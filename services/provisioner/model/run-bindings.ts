@@ -38,6 +38,8 @@ export interface RunBindings extends NamePolicy {
   prove(due: ProofDue, prover: Prover, limits: CallLimits): Promise<Applicant>;
   /** Checks the binding just before a delivery, and makes a provisional one permanent. */
   settle(node: Machine): Promise<Rejection | undefined>;
+  /** Records that the machine has a configuration, so that revoking its token no longer stops it. */
+  markConfigured(node: Machine): Promise<void>;
   /** Deletes the binding if it is provisional, and undoes an approval that still needs a proof. */
   withdraw(node: Machine): Promise<void>;
 }

@@ -18,7 +18,7 @@ export interface RevocationsOptions {
   readonly kind: RevocationKind;
   readonly store: Pick<KeyedStore, 'list' | 'put'>;
   /** The hashes that this process refuses. Undefined if it checks no certificates, or no tokens. */
-  readonly enforced: Set<string> | undefined;
+  readonly enforced: { add(hash: string, at: number): unknown } | undefined;
   readonly discovery: Pick<Sightings, 'sendRevocations' | 'describeObstacles'>;
   readonly events: EventSink;
   readonly clock: Clock;
@@ -108,7 +108,8 @@ export class Revocations {
 
   #add(hash: string, revocation: Revocation): void {
     if (!this.#all.has(hash)) this.#all.set(hash, revocation);
-    this.#options.enforced?.add(hash);
+    // A time in the future comes from a wrong clock, and no approval could follow it.
+    this.#options.enforced?.add(hash, Math.min(revocation.at, this.#options.clock.now()));
   }
 
   #announce(hash: string, { name, by }: Revocation): void {

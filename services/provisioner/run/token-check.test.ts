@@ -9,7 +9,10 @@ const site = new SiteKeys();
 
 async function setUp(identities?: readonly string[]) {
   const state = { key: site.verificationKey, revoked: false, secrets: ['s3cret'] };
-  const tokens = new TokenVerifier(async () => state.key, 10, { has: () => state.revoked });
+  const tokens = new TokenVerifier(async () => state.key, 10, {
+    listedAt: () => (state.revoked ? 0 : undefined),
+    loadAdditions: async () => {},
+  });
   const harness = new RunHarness({ tokens: state.secrets, features: { jwt: true }, enrolment: { tokens } });
   harness.node.keys.jwt = await site.token(harness.clock.now() / 1000, identities && { identities });
   return { harness, state };

@@ -53,7 +53,7 @@ describe('openTrust', () => {
     const token = await site.token(now);
     const trust = await open({ features: { jwt: true }, jwt_verify_cert: site.publicKey }).trust;
     onTestFinished(trust.close);
-    trust.revokedFingerprints?.add(readProvisioningToken(token).fingerprint);
+    trust.tokenRevocations?.stored.add(readProvisioningToken(token).fingerprint);
     await expect(trust.enrolment.tokens?.verify(token, now)).rejects.toMatchObject({ fault: 'REVOKED' });
   });
 

@@ -12,6 +12,7 @@ import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { keysOf } from '../../../shared/trust/ca-statement.js';
 import { type RevocationList, RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
 import type { Secret } from '../../../shared/trust/secret.js';
+import type { TokenRevocations } from '../../../shared/trust/token-revocations.js';
 import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { VerificationKey } from '../../../shared/trust/verification-key.js';
@@ -38,8 +39,8 @@ export interface Trust {
   readonly verificationKey: () => Promise<VerificationKey | undefined>;
   /** Returns the entries of revoked_tokens that must be in every member's file. */
   readonly revoked: () => RevocationList;
-  /** The fingerprints that the token verifier refuses beside those in the file. Undefined if nodes need no token. */
-  readonly revokedFingerprints?: Set<string> | undefined;
+  /** Undefined if nodes need no token. */
+  readonly tokenRevocations?: TokenRevocations | undefined;
   readonly enrolment: Enrolment;
   /** The files for signing server tokens; undefined if features.ed25519 is off. */
   readonly signing: SigningFiles | undefined;
@@ -122,7 +123,7 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
     tokens: () => tokenFile?.current ?? config.tokens,
     verificationKey: async () => key?.current(),
     revoked: () => tls?.revoked.onlyInFile ?? revoked?.entries ?? new Set(),
-    revokedFingerprints: tokens?.revokedFingerprints,
+    tokenRevocations: tokens?.revocations,
     enrolment: {
       ...(tokens && { tokens }),
       ...(signing && { signing }),

@@ -12,6 +12,8 @@ import { Metrics } from '../../../shared/telemetry/metrics.js';
 import type { NewProvisioningToken } from '../../../shared/trust/mint-provisioning-token.js';
 import { keyFingerprint } from '../../../shared/trust/node-key.js';
 import { Secret } from '../../../shared/trust/secret.js';
+import type { RevocationFile } from '../../../shared/trust/token-revocations.js';
+import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { FakeClock } from '../fakes/fake-clock.js';
 import { identity } from '../node-events.js';
 import { noRecordedEvents } from '../node-records.js';
@@ -29,25 +31,32 @@ export function machine(name: string, key: number): Applicant {
 }
 
 /** Returns the components, which own every partition. `node_keys` is optional by default. */
-export async function openNodeKeys(over: Partial<NodeKeysOptions> = {}) {
-  const clock = new FakeClock();
+export async function openNodeKeys(
+  over: Partial<NodeKeysOptions> = {},
+  revokedTokens?: RevocationFile,
+  clock = new FakeClock(),
+) {
+  const verifier = new TokenVerifier(async () => site.verificationKey, 10, revokedTokens);
+  const tokenRevocations = verifier.revocations;
   const { store = new MemoryKeyedStore() } = over;
   const metrics = new Metrics({ site: 'test', service: 'provisioner', processMetrics: false });
   const refusals = new SiteRefusals({
     clock,
     metrics,
     credentials: credentials.createInsecure(),
+    tokenRevocations,
     watches: () => [],
   });
   const events: ProvisioningEvent[] = [];
   const eventLog = { logId: 'first' };
   const keys = new NodeKeys({
     ...{ store, refusals, metrics, clock, log: silentLogger() },
+    tokenRevocations,
     mode: 'optional',
     maxCount: 1_000,
     membership: undefined,
     eventLog: { ...noRecordedEvents, position: () => ({ ...eventLog, sequence: 0 }) },
-    trust: { enrolment: { tokens: site.verifier() }, tokens: () => [new Secret('s3cret')], clock },
+    trust: { enrolment: { tokens: verifier }, tokens: () => [new Secret('s3cret')], clock },
     recordOf: () => undefined,
     events: { publish: (event) => void events.push(event) },
     ...over,
@@ -55,7 +64,7 @@ export async function openNodeKeys(over: Partial<NodeKeysOptions> = {}) {
   await keys.bindings.restore(allPartitions);
   return {
     ...keys,
-    ...{ store, clock, metrics, eventLog },
+    ...{ store, clock, metrics, eventLog, refusals, tokenRevocations },
     token: async (options: Partial<NewProvisioningToken> = {}) =>
       new Secret(await site.token(clock.now() / 1000, options)),
     bind: ({ identity, nodeKey }: Applicant, more: object = {}) =>

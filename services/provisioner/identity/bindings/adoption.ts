@@ -65,9 +65,10 @@ export class Adoption {
         ? enroller.mode !== 'off' && isConfirmed
         : enrolled !== true || needsProof(binding, identity, enroller) || lacksToken;
     // A running node has now used its approval, so it needs no proof if its name is listed or covered later.
-    if (!isDue && binding?.unusedApproval) void enroller.settle(event.node);
+    if (!isDue && binding?.unusedApproval) void this.#settle(event.node);
     // A backup that was taken during the node's first run has a provisional binding.
-    else if (!isDue && binding?.provisional && isConfirmed) void enroller.settle(event.node);
+    else if (!isDue && (binding?.provisional || binding?.unconfigured) && isConfirmed)
+      void this.#settle(event.node);
     if (isDue) this.#adopt(event.node);
   }
 
@@ -79,6 +80,11 @@ export class Adoption {
   close(): void {
     this.#isClosed = true;
     this.#tasks.cancelAll();
+  }
+
+  async #settle(node: SightedNode): Promise<void> {
+    const { enroller } = this.#options;
+    if ((await enroller.settle(node)) === undefined) await enroller.markConfigured(node);
   }
 
   #adopt(node: SightedNode): void {

@@ -45,6 +45,12 @@ export const bindingSchema = z.looseObject({
   nodeKey: z.string().optional(),
   claims: z.string().optional(),
   join: z.looseObject({ rule: z.string(), claimsJson: z.string() }).optional(),
+  unconfigured: z
+    .looseObject({
+      token: z.looseObject({ fingerprint: z.string(), id: z.string() }).optional(),
+      verifiedAt: z.number().optional(),
+    })
+    .optional(),
   rebindUntil: z.number().optional(),
   ephemeralMs: z.number().optional(),
   retired: z.object({ at: z.number(), by: z.string() }).optional(),

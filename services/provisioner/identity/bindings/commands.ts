@@ -2,10 +2,12 @@
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';
+import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
 import type { KeyFingerprint } from '../../../../shared/trust/node-key.js';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import type { Fleet } from '../../fleet/fleet.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
-import type { Binding, NodeKeysMode } from '../../model/binding.js';
+import type { Binding, NodeKeysMode, Unconfigured } from '../../model/binding.js';
 import type { Deliveries } from '../../model/delivery.js';
 import type { EventSink } from '../../model/event.js';
 import { ControlError, refuseIfRetired } from '../../operator/control-error.js';
@@ -13,13 +15,16 @@ import type { Confirmations } from '../../run/confirmations.js';
 import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
 import type { Adoption } from './adoption.js';
 import { bindingChanged } from './binding-event.js';
-import { asRetired, type Bindings, type Updated } from './bindings.js';
+import { asRetired, type Bindings, type NewBinding, type Updated } from './bindings.js';
 import { bindingsLimitMessage } from './enroller.js';
 import type { EnrolmentSwitch } from './enrolment-switch.js';
+import { revocationEffect, unconfiguredOf } from './first-configuration.js';
 import type { KeyRefusals, PendingMachine } from './key-refusals.js';
 import type { BindingPublisher } from './publisher.js';
 
 export interface BindingCommandsOptions {
+  /** Undefined if nodes need no token. */
+  readonly tokenRevocations?: TokenRevocations | undefined;
   readonly mode: NodeKeysMode;
   readonly bindings: Bindings;
   readonly enrolmentSwitch: EnrolmentSwitch;
@@ -42,6 +47,12 @@ export interface Approval {
   readonly unverified: boolean;
 }
 
+export interface Approved extends Updated {
+  readonly wasPending: boolean;
+  /** True if the machine is known to have a revoked token, which no longer stops it. */
+  readonly overridesRevocation: boolean;
+}
+
 /** Methods throw a ControlError if the command is refused, and otherwise the store's error. */
 export class BindingCommands {
   readonly #options: BindingCommandsOptions;
@@ -50,19 +61,27 @@ export class BindingCommands {
     this.#options = options;
   }
 
-  async approve(approval: Approval, by: string): Promise<Updated & { readonly wasPending: boolean }> {
-    const { bindings, keyRefusals, publisher, fleet, events, clock } = this.#options;
+  async approve(approval: Approval, by: string): Promise<Approved> {
+    const { bindings, keyRefusals, publisher, fleet, records, tokenRevocations, events, clock } =
+      this.#options;
     const { identity } = approval;
     this.#requireNodeKeys();
     const { machines } = await keyRefusals.pending(identity);
     // Ties the store to the event log, so that a restore is noticed on a site that enrols only by approval.
     await this.#options.enrolmentSwitch.allows();
+    let refusal: Refusal | undefined;
     const updated = await bindings.update(identity, async (current) => {
       refuseIfRetired(identity, current);
+      const isVerified = approval.nodeKey !== undefined && !approval.unverified;
+      const refusals = keyRefusals.withToken(identity);
+      if (!isVerified) this.#refuseRevoked(approval, current, machines, refusals);
       const nodeKey = keyToApprove(approval, current, machines);
+      refusal = refusals.find((each) => each.nodeKey === nodeKey);
+      const unconfigured = { token: refusal?.token, verifiedAt: isVerified ? clock.now() : undefined };
       if (current === undefined && bindings.isFull)
         throw new ControlError('NOT_NOW', 'BINDINGS_LIMIT', bindingsLimitMessage);
-      if (current?.nodeKey === nodeKey && !current.provisional) return current;
+      if (current?.nodeKey === nodeKey && !current.provisional)
+        return this.#approveAgain(identity, current, unconfigured, by);
       // Another machine needs a reply that accepts it before it can renew its predecessor's credentials.
       if (current !== undefined && current.nodeKey !== nodeKey)
         await this.#options.deliveries.amend(identity, (each) => ({ ...each, refused: true }));
@@ -73,14 +92,15 @@ export class BindingCommands {
           : current;
       const approved = { nodeKey, boundAt: clock.now(), approvedBy: by, provisional: undefined };
       // This undoes an approval that was never used, so the node needs no proof.
-      if (replaced?.nodeKey === nodeKey) return { ...replaced, ...approved };
+      if (replaced?.nodeKey === nodeKey)
+        return { ...this.#approveAgain(identity, replaced, unconfigured, by), ...approved };
       // A replacement inherits the node's claims, but not those of a machine that was never configured.
       const claims = current?.provisional ? undefined : current?.claims;
       // The name stays ephemeral even if the machine never comes back to use the approval.
       const ephemeralMs =
         current === undefined ? this.#options.records.get(identity)?.ephemeralMs : undefined;
       const kept = current?.nodeKey === nodeKey ? current : { claims, ephemeralMs };
-      return { ...kept, ...approved, unusedApproval: { replaced } };
+      return { ...kept, ...approved, unconfigured, unusedApproval: { replaced } };
     });
     const { before, after } = updated;
     const host = fleet.hostReader.get(identity);
@@ -88,7 +108,38 @@ export class BindingCommands {
       fleet.requests.release(identity, by);
     if (before !== after) events.publish(bindingChanged(identity, 'APPROVED', updated, by));
     publisher.changed(identity, true);
-    return { ...updated, wasPending: machines.some(({ refusal }) => refusal.nodeKey === after?.nodeKey) };
+    const isListed = machines.some((each) => each.refusal.nodeKey === after?.nodeKey);
+    const effect = after && revocationEffect(tokenRevocations, after, records.get(identity));
+    return {
+      ...updated,
+      wasPending: isListed || refusal?.reason === 'TOKEN_REVOKED',
+      overridesRevocation: effect?.kind === 'OVERRIDDEN',
+    };
+  }
+
+  /** Only a fingerprint that the operator has compared approves a machine whose token is revoked. */
+  #refuseRevoked(
+    { identity, nodeKey }: Approval,
+    current: Binding | undefined,
+    machines: readonly PendingMachine[],
+    refusals: readonly Refusal[],
+  ): void {
+    const { tokenRevocations, records } = this.#options;
+    const key = nodeKey ?? machines[0]?.refusal.nodeKey ?? current?.nodeKey ?? refusals[0]?.nodeKey;
+    const isRevoked =
+      current !== undefined && current.nodeKey === key
+        ? revocationEffect(tokenRevocations, current, records.get(identity)).kind === 'STOPPED'
+        : refusals.find((each) => each.nodeKey === key)?.reason === 'TOKEN_REVOKED';
+    if (!isRevoked) return;
+    const message = `cannot approve ${identity} without a fingerprint, because its token is revoked; if the machine is yours, give it a new token`;
+    throw new ControlError('NOT_NOW', 'FINGERPRINT_REQUIRED', message);
+  }
+
+  /** Renews the approval of a key that has no configuration yet, so that it follows the revocations so far. */
+  #approveAgain(identity: Identity, binding: Binding, { verifiedAt }: Unconfigured, by: string): NewBinding {
+    const unconfigured = unconfiguredOf(binding, this.#options.records.get(identity));
+    if (unconfigured === undefined || verifiedAt === undefined) return binding;
+    return { ...binding, approvedBy: by, unconfigured: { ...unconfigured, verifiedAt } };
   }
 
   async retire(identity: Identity, by: string): Promise<Updated> {

@@ -6,7 +6,9 @@ import {
   emptyHelperClaimsJson,
   type ProvisioningClaims,
 } from '../../../../shared/trust/provisioning-token.js';
+import type { TokenNames } from '../../../../shared/trust/revoked-tokens.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import {
   type Applicant,
   accessOf,
@@ -22,12 +24,19 @@ import {
 } from '../../model/binding.js';
 import type { EventSink } from '../../model/event.js';
 import type { CallLimits } from '../../model/node-agent.js';
+import type { RecordOf } from '../../model/node-record.js';
 import type { EnrolResult, ProofDue, Prover, RunBindings } from '../../model/run-bindings.js';
 import { checkToken, readApprovedToken, type TokenTrust } from '../../run/token-check.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import { bindingChanged } from './binding-event.js';
 import type { Bindings, NewBinding } from './bindings.js';
 import type { EnrolmentSwitch } from './enrolment-switch.js';
+import {
+  namesOfToken,
+  type RevocationEffect,
+  revocationEffect,
+  unconfiguredOf,
+} from './first-configuration.js';
 import { IssuerBackoff } from './issuer-backoff.js';
 import type { KeyRefusals } from './key-refusals.js';
 import { checkProofs, checkTokenRule, isFailedProof, type ProofPolicy, requestProof } from './proofs.js';
@@ -36,6 +45,8 @@ import type { Reservations } from './reservations.js';
 import { hasUse, spendUse } from './token-uses.js';
 
 export interface EnrollerOptions extends ProofPolicy {
+  /** Undefined if nodes need no token. */
+  readonly tokenRevocations?: TokenRevocations | undefined;
   readonly bindings: Bindings;
   readonly reservations: Reservations;
   readonly store: KeyedStore;
@@ -43,6 +54,7 @@ export interface EnrollerOptions extends ProofPolicy {
   /** Resolves once this process would have noticed that the store has failed over. */
   readonly verifyStore: () => Promise<void>;
   readonly trust: TokenTrust;
+  readonly recordOf: RecordOf;
   readonly refusals: KeyRefusals;
   /** Called when a valid token claims a free name, whether or not its machine then enrols. */
   readonly onClaim?: (identity: Identity, ephemeralMs: number | undefined) => void;
@@ -84,7 +96,7 @@ export class Enroller implements RunBindings {
       };
     } catch (error) {
       if (error instanceof ProofDueError) return error.due;
-      if (error instanceof RejectedError) return await this.#reject(node, error);
+      if (error instanceof RejectedError) return await this.#reject(node, error, namesOfToken(token));
       return toRejection(error);
     }
   }
@@ -99,16 +111,32 @@ export class Enroller implements RunBindings {
       // A run that uses no key must not depend on the store.
       if (node.nodeKey === undefined) return void this.#accessOf(bindings.get(node.identity), node);
       await bindings.update(node.identity, (current) => {
-        if (this.#accessOf(current, node) !== 'BOUND') throw new RejectedError(keyMismatch(node));
+        if (this.#accessOf(current, node) !== 'BOUND' || current === undefined)
+          throw new RejectedError(keyMismatch(node));
+        const effect = this.#revocationEffect(current, node);
+        if (effect.kind === 'STOPPED') throw new RejectedError(effect);
         checkProofs(this, current, { identity: node.identity });
-        return isSettled(current)
-          ? current
-          : { ...current, provisional: undefined, unusedApproval: undefined };
+        if (isSettled(current)) return current;
+        const unconfigured = unconfiguredOf(current, this.#options.recordOf(node.identity));
+        return { ...current, unconfigured, provisional: undefined, unusedApproval: undefined };
       });
       return undefined;
     } catch (error) {
       return toRejection(error);
     }
+  }
+
+  /** If the store fails, the node's confirmation tries again. */
+  async markConfigured({ identity, nodeKey }: Machine): Promise<void> {
+    const { bindings } = this.#options;
+    if (bindings.get(identity)?.unconfigured === undefined) return;
+    await bindings
+      .update(identity, (current) =>
+        current?.unconfigured && current.nodeKey === nodeKey
+          ? { ...current, unconfigured: undefined }
+          : current,
+      )
+      .catch(() => {});
   }
 
   /** If the store fails, the node's next run tries again. */
@@ -127,22 +155,40 @@ export class Enroller implements RunBindings {
   }
 
   /** Lists the machine as refused. If it has not proved itself, another machine can then try the name. */
-  async #reject(node: Applicant, error: RejectedError): Promise<Rejection> {
+  async #reject(node: Applicant, error: RejectedError, token: TokenNames | undefined): Promise<Rejection> {
     const { reservations, refusals } = this.#options;
     const { reason, message } = error;
-    refusals.record(node, { reason, message, hasValidToken: waitsForOperator(reason) });
+    refusals.record(node, { reason, message, token, hasValidToken: waitsForOperator(reason) });
     const isOutage = reason === 'ISSUER_UNAVAILABLE';
     const hasFailed = isFailedProof(reason);
     if (hasFailed) await this.withdraw(node);
+    if (reason === 'TOKEN_REVOKED') await this.#recordToken(node, token);
     const isReserved = reservations.get(node.identity) === node.nodeKey;
     if (isReserved && (hasFailed || isOutage)) reservations.release(node.identity);
     return isOutage ? deferral(message, this.#issuerBackoff.next(node)) : toRejection(error);
+  }
+
+  /** Stores the first token that an approved machine presents. If the store fails, its next run tries again. */
+  async #recordToken({ identity, nodeKey }: Machine, token: TokenNames | undefined): Promise<void> {
+    await this.#options.bindings
+      .update(identity, (current) => {
+        if (token === undefined || current?.nodeKey !== nodeKey || !current?.unusedApproval) return current;
+        return current.unconfigured?.token
+          ? current
+          : { ...current, unconfigured: { ...current.unconfigured, token } };
+      })
+      .catch(() => {});
   }
 
   #accessOf(binding: Binding | undefined, node: Machine) {
     const access = accessOf(binding, node, this, this.#options.clock.now());
     if (typeof access === 'object') throw new RejectedError(access);
     return access;
+  }
+
+  #revocationEffect(binding: Binding, { identity }: Machine, presented?: TokenNames): RevocationEffect {
+    const { tokenRevocations, recordOf } = this.#options;
+    return revocationEffect(tokenRevocations, binding, recordOf(identity), presented);
   }
 
   async #decide(
@@ -153,7 +199,8 @@ export class Enroller implements RunBindings {
   ): Promise<NewBinding | undefined> {
     const { trust, clock } = this.#options;
     const access = this.#accessOf(current, node);
-    if (current !== undefined && access === 'BOUND') return await this.#complete(current, node, token);
+    if (current !== undefined && access === 'BOUND')
+      return await this.#decideBound(current, node, token, isConfigured);
     const claims = await checkToken(trust, token, node.identity);
     if ('kind' in claims) throw new RejectedError(claims);
     if (claims.joinRule !== undefined) checkTokenRule(this, claims.joinRule, node.identity);
@@ -168,9 +215,43 @@ export class Enroller implements RunBindings {
       nodeKey: node.nodeKey,
       boundAt: clock.now(),
       provisional,
+      unconfigured: isConfigured ? undefined : {},
       ...proofs,
       ...fromToken(claims, current),
     };
+  }
+
+  /** Applies revocations to a binding that already has the machine's key. */
+  async #decideBound(
+    current: Binding,
+    node: Applicant,
+    token: Secret | undefined,
+    isConfigured: boolean,
+  ): Promise<NewBinding> {
+    const unconfigured = unconfiguredOf(current, this.#options.recordOf(node.identity));
+    if (unconfigured === undefined) return await this.#complete(current, node, token);
+    const presented = isConfigured ? undefined : namesOfToken(token);
+    const effect = this.#revocationEffect(current, node, presented);
+    if (effect.kind === 'STOPPED') {
+      const claims = await checkToken(this.#options.trust, token, node.identity);
+      if ('kind' in claims) throw new RejectedError(effect);
+      return await this.#replaceToken(current, node, claims);
+    }
+    const completed = await this.#complete(current, node, token);
+    const wasApprovedWhileRunning = isConfigured && current.unusedApproval !== undefined;
+    if (effect.kind === 'OVERRIDDEN' || wasApprovedWhileRunning)
+      return { ...completed, unconfigured: undefined };
+    if (current.unusedApproval === undefined) return completed;
+    return { ...completed, unconfigured: { ...unconfigured, token: unconfigured.token ?? presented } };
+  }
+
+  /** Enrols a stopped machine again, within the limits of its new token and with that token's claims. */
+  async #replaceToken(current: Binding, node: Applicant, claims: ProvisioningClaims): Promise<NewBinding> {
+    if (claims.joinRule !== undefined) checkTokenRule(this, claims.joinRule, node.identity);
+    const proofs = checkProofs(this, undefined, node, claims.joinRule);
+    await this.#admit(node, claims, false);
+    const terms = fromToken(claims, current.provisional ? undefined : current);
+    return { ...current, ...proofs, ...terms, unusedApproval: undefined, unconfigured: {} };
   }
 
   /** Completes a binding that already has the machine's key. */
@@ -182,7 +263,7 @@ export class Enroller implements RunBindings {
     const isChanged = current.unusedApproval || proofs.tpm !== current.tpm || proofs.join !== current.join;
     const used = isChanged ? { ...current, ...proofs, unusedApproval: undefined } : current;
     if (current.claims !== undefined || claims === undefined) return used;
-    // An approval admits the node whatever its token's state. The token still supplies the claims, and loses a use.
+    // An approval admits the node even if its token has expired. The token still supplies the claims, and loses a use.
     await spendUse(store, claims, node);
     return { ...used, ...fromToken(claims, current.unusedApproval?.replaced) };
   }

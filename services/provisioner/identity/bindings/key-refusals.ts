@@ -5,6 +5,7 @@ import type { Identity } from '../../../../shared/model/identity.js';
 import { parseHostPort } from '../../../../shared/net/addresses.js';
 import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import type { Machine } from '../../model/binding.js';
 import { joinReasons } from '../../model/join.js';
 import { tpmReasons } from '../../model/tpm.js';
@@ -12,6 +13,8 @@ import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
 import type { Bindings } from './bindings.js';
 
 export interface KeyRefusalsOptions {
+  /** Undefined if nodes need no token. */
+  readonly tokenRevocations?: TokenRevocations | undefined;
   readonly refusals: Pick<SiteRefusals, 'own' | 'list'>;
   readonly bindings: Bindings;
   readonly metrics: Metrics;
@@ -64,7 +67,12 @@ export class KeyRefusals {
 
   record(
     { identity, nodeKey, address }: Machine & { readonly address: string },
-    { reason: given, message, hasValidToken }: Pick<Refusal, 'reason' | 'message' | 'hasValidToken'>,
+    {
+      reason: given,
+      message,
+      hasValidToken,
+      token,
+    }: Pick<Refusal, 'reason' | 'message' | 'hasValidToken' | 'token'>,
   ): void {
     const reason = reasons.find((each) => each === given);
     if (reason === undefined) return;
@@ -76,12 +84,20 @@ export class KeyRefusals {
       message,
       nodeKey,
       hasValidToken,
+      token,
     });
+  }
+
+  /** Returns a name's refusals whose token is known, newest first. Their reason is TOKEN_REVOKED if it is revoked now. */
+  withToken(identity: Identity): Refusal[] {
+    const { refusals } = this.#options.refusals.own.list({ identity, limit: Number.POSITIVE_INFINITY });
+    return refusals.filter(({ token }) => token !== undefined);
   }
 
   /** Lists the pending machines of the names that this member owns, or of one name. Never rejects. */
   async pending(identity: Identity | '' = ''): Promise<PendingMachines> {
     const { refusals, bindings } = this.#options;
+    await this.#options.tokenRevocations?.refresh();
     const query = { identity, limit: maxPendingMachines, pending: true };
     const list = await refusals.list(query);
     // Machines without a token must not push these off the list.

@@ -5,6 +5,7 @@ import { messageOf } from '../../../../shared/errors.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import type { RecordedEventSource } from '../../history/records/node-records.js';
 import type { NodeKeysMode } from '../../model/binding.js';
 import type { EventSink } from '../../model/event.js';
@@ -22,6 +23,8 @@ import { Reservations } from './reservations.js';
 import { pruneUses } from './token-uses.js';
 
 export interface NodeKeysOptions {
+  /** Undefined if nodes need no token. */
+  readonly tokenRevocations?: TokenRevocations | undefined;
   readonly mode: NodeKeysMode;
   readonly tpms?: EnrollerOptions['tpms'];
   readonly joinRules?: EnrollerOptions['joinRules'];

@@ -5,6 +5,7 @@ import type { Clock } from '../../../../shared/async/clock.js';
 import type { LimitedTokenTerms } from '../../../../shared/trust/mint-provisioning-token.js';
 import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.js';
 import { Secret } from '../../../../shared/trust/secret.js';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import type { EventSink } from '../../model/event.js';
 import type { Revocation, Revocations } from '../../operator/revocations.js';
 import type { KeyedEntry, KeyedStore } from '../../store/keyed-store.js';
@@ -20,6 +21,8 @@ export const issuedTokenSchema = z.object({
   requiresApproval: z.boolean(),
   ephemeralSeconds: z.number().optional(),
   joinRule: z.string().optional(),
+  /** The jti claim. */
+  id: z.string().optional(),
 });
 
 type IssuedToken = z.infer<typeof issuedTokenSchema>;
@@ -29,6 +32,8 @@ export interface ListedToken {
   /** Undefined if only the revocation is known. */
   readonly issued: IssuedToken | undefined;
   readonly revocation: Revocation | undefined;
+  /** True if only `revoked_tokens` revokes it. */
+  readonly isRevokedByFile?: boolean;
   readonly usesSpent: number;
 }
 
@@ -41,6 +46,8 @@ export interface TokenQuery {
 }
 
 export interface IssuedTokensOptions {
+  /** Undefined if nodes need no token. */
+  readonly tokenRevocations?: TokenRevocations | undefined;
   readonly store: KeyedStore;
   /** Returns a token in compact form. `now` is in whole Unix seconds. */
   readonly sign: (terms: LimitedTokenTerms, now: number) => Promise<string>;
@@ -87,7 +94,7 @@ export class IssuedTokens {
     const { store, sign, events, clock } = this.#options;
     const at = clock.now();
     const token = await sign(terms, Math.floor(at / 1000));
-    const { fingerprint, expiresAt } = readProvisioningToken(token);
+    const { fingerprint, id, expiresAt } = readProvisioningToken(token);
     await this.#makeRoom();
     const issued: IssuedToken = {
       by,
@@ -98,6 +105,7 @@ export class IssuedTokens {
       requiresApproval: terms.requiresApproval,
       ephemeralSeconds: terms.ephemeralSeconds,
       joinRule: terms.joinRule,
+      id,
     };
     await store.put(space, fingerprint, issued, { ifVersion: null });
     events.publish({ type: 'TOKEN_ISSUED', by, fingerprint });
@@ -106,7 +114,7 @@ export class IssuedTokens {
 
   /** Returns the issued and the revoked tokens, ordered by fingerprint. @throws the store's error */
   async list({ prefix, after, limit }: TokenQuery): Promise<ListedToken[]> {
-    const { store, revocations } = this.#options;
+    const { store, revocations, tokenRevocations } = this.#options;
     const issued = new Map<string, IssuedToken>();
     // All fingerprints have one length, so a proper prefix sorts just before those that start with it.
     const start = prefix.slice(0, -1);
@@ -119,10 +127,13 @@ export class IssuedTokens {
     const fingerprints = new Set([...issued.keys(), ...[...revocations.all.keys()].filter(isSelected)]);
     const listed: ListedToken[] = [];
     for (const fingerprint of [...fingerprints].sort().slice(0, limit)) {
+      const revocation = revocations.all.get(fingerprint);
+      const found = tokenRevocations?.find({ fingerprint, id: issued.get(fingerprint)?.id ?? '' });
       listed.push({
         fingerprint,
         issued: issued.get(fingerprint),
-        revocation: revocations.all.get(fingerprint),
+        revocation,
+        isRevokedByFile: found !== undefined && revocation === undefined,
         usesSpent: await spentUses(store, fingerprint),
       });
     }

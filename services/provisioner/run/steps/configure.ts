@@ -75,5 +75,7 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
   if (result.kind === 'START_OVER') run.cancellation.revertPointOfNoReturn();
   if (result.kind !== 'REPLY') return result;
   run.configured = 'CONFIGURED';
+  // A slow store must not delay the restart.
+  void run.bindings?.markConfigured(required(run.node, 'the node'));
   return { kind: 'COMPLETED', tries: result.tries };
 }

@@ -13,7 +13,7 @@ export function createCredentialLists(
 ): { revocations: Record<RevocationKind, Revocations>; issuedTokens: IssuedTokens } {
   const common = { store, discovery: sightings, events, clock };
   const operators = new Revocations({ ...common, kind: 'operators', enforced: trust.tls?.revoked.published });
-  const tokens = new Revocations({ ...common, kind: 'tokens', enforced: trust.revokedFingerprints });
+  const tokens = new Revocations({ ...common, kind: 'tokens', enforced: trust.tokenRevocations });
   const sources: SignerSources = {
     hasNodeKeys: config.node_keys !== 'off',
     keyFile: config.jwt_signing_key,
@@ -25,6 +25,7 @@ export function createCredentialLists(
     store,
     sign: (terms, now) => signLimitedToken(sources, terms, now),
     revocations: tokens,
+    tokenRevocations: trust.tokenRevocations,
     events,
     clock,
   });

@@ -95,6 +95,7 @@ export function createBindingWork(
   });
   const bindingCommands = new BindingCommands({
     mode,
+    tokenRevocations: trust.tokenRevocations,
     bindings,
     enrolmentSwitch,
     keyRefusals,

@@ -45,11 +45,13 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
     credentials: discoveryCredentials(trust, clock),
     watches,
     fetch: overrides.listRefusals,
+    tokenRevocations: trust.tokenRevocations,
   });
   const nodeKeys = new NodeKeys({
     mode: config.node_keys,
     tpms: trust.tpms,
     joinRules: trust.joinRules,
+    tokenRevocations: trust.tokenRevocations,
     store: base.keyedStore,
     maxCount: config.records.max_count,
     membership: base.membership,

@@ -164,6 +164,7 @@ export function createSiteWatch(
   const { config, profiles, clock } = base;
   return new SiteWatch({
     listRefusals: (query) => refusals.list(query),
+    ownRefusals: () => refusals.own.list({ identity: '', limit: Number.POSITIVE_INFINITY }).refusals,
     assessor,
     loadRollouts: () => pending.load(),
     isEnrolmentClosed: () => nodeKeys.enrolmentSwitch.isClosed,

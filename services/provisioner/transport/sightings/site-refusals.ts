@@ -14,10 +14,13 @@ import {
 } from '../../../../shared/refusals/recent-refusals.js';
 import { fromWireRefusals } from '../../../../shared/refusals/refusal-service.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import { instanceChannelOptions } from './instance-channel.js';
 import type { WatchStatus } from './watch.js';
 
 export interface SiteRefusalsOptions {
+  /** Undefined if nodes need no token. */
+  readonly tokenRevocations?: TokenRevocations | undefined;
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly credentials: ChannelCredentials;
@@ -37,7 +40,7 @@ export class SiteRefusals {
 
   constructor(options: SiteRefusalsOptions) {
     this.#options = options;
-    this.own = new RecentRefusals(options.clock, 'provisioner');
+    this.own = new RecentRefusals(options.clock, 'provisioner', options.tokenRevocations);
     this.#counter = options.metrics.counter({
       name: 'addresses_refused_total',
       help: 'Connections to nodes that were not attempted because node_networks does not allow the address.',

@@ -148,7 +148,7 @@ export interface ApproveIdentityRequest {
   identity: string;
   /**
    * The fingerprint of the node key. If it is empty, the name must be unbound and have exactly one pending
-   * machine, which must have shown a valid token.
+   * machine, which must have shown a valid token that has not been revoked since.
    */
   nodeKey: string;
   /**
@@ -168,6 +168,8 @@ export interface ApproveIdentityResponse {
   previousNodeKey: string;
   /** False if no machine with this key was pending, so that the fingerprint may be mistyped. */
   wasPending: boolean;
+  /** Set if the machine is known to have a revoked token, which no longer stops it. */
+  overridesRevocation?: boolean | undefined;
 }
 
 /** The request for RetireIdentity. */
@@ -919,7 +921,7 @@ export const ApproveIdentityRequest: MessageFns<ApproveIdentityRequest> = {
 };
 
 function createBaseApproveIdentityResponse(): ApproveIdentityResponse {
-  return { binding: undefined, previousNodeKey: "", wasPending: false };
+  return { binding: undefined, previousNodeKey: "", wasPending: false, overridesRevocation: undefined };
 }
 
 export const ApproveIdentityResponse: MessageFns<ApproveIdentityResponse> = {
@@ -932,6 +934,9 @@ export const ApproveIdentityResponse: MessageFns<ApproveIdentityResponse> = {
     }
     if (message.wasPending !== undefined && message.wasPending !== false) {
       writer.uint32(24).bool(message.wasPending);
+    }
+    if (message.overridesRevocation !== undefined) {
+      writer.uint32(32).bool(message.overridesRevocation);
     }
     return writer;
   },
@@ -973,6 +978,14 @@ export const ApproveIdentityResponse: MessageFns<ApproveIdentityResponse> = {
             message.wasPending = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.overridesRevocation = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -995,6 +1008,7 @@ export const ApproveIdentityResponse: MessageFns<ApproveIdentityResponse> = {
       : undefined;
     message.previousNodeKey = object.previousNodeKey ?? "";
     message.wasPending = object.wasPending ?? false;
+    message.overridesRevocation = object.overridesRevocation ?? undefined;
     return message;
   },
 };

@@ -44,12 +44,26 @@ export interface RevokeOperatorResponse {
 
 /** The request for ListRevokedOperators. */
 export interface ListRevokedOperatorsRequest {
+  /**
+   * Also checks the provisioning token with this fingerprint, which is 64 hex digits. Unlike ListTokens, this needs no
+   * admin.
+   */
+  tokenFingerprint?:
+    | string
+    | undefined;
+  /** That token's jti claim, if it has one. */
+  tokenId?: string | undefined;
 }
 
 /** The result of ListRevokedOperators. */
 export interface ListRevokedOperatorsResponse {
   /** In any order. */
   revoked: RevokedOperator[];
+  /**
+   * Whether the request's token is revoked, in the store or in revoked_tokens. Not set if the request has no token, or
+   * by releases before 0.6.0.
+   */
+  tokenRevoked?: boolean | undefined;
 }
 
 /** A revoked key. */
@@ -199,11 +213,17 @@ export const RevokeOperatorResponse: MessageFns<RevokeOperatorResponse> = {
 };
 
 function createBaseListRevokedOperatorsRequest(): ListRevokedOperatorsRequest {
-  return {};
+  return { tokenFingerprint: undefined, tokenId: undefined };
 }
 
 export const ListRevokedOperatorsRequest: MessageFns<ListRevokedOperatorsRequest> = {
-  encode(_: ListRevokedOperatorsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ListRevokedOperatorsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.tokenFingerprint !== undefined) {
+      writer.uint32(10).string(message.tokenFingerprint);
+    }
+    if (message.tokenId !== undefined) {
+      writer.uint32(18).string(message.tokenId);
+    }
     return writer;
   },
 
@@ -220,6 +240,22 @@ export const ListRevokedOperatorsRequest: MessageFns<ListRevokedOperatorsRequest
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.tokenFingerprint = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.tokenId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -235,20 +271,25 @@ export const ListRevokedOperatorsRequest: MessageFns<ListRevokedOperatorsRequest
   create(base?: DeepPartial<ListRevokedOperatorsRequest>): ListRevokedOperatorsRequest {
     return ListRevokedOperatorsRequest.fromPartial(base ?? {});
   },
-  fromPartial(_: DeepPartial<ListRevokedOperatorsRequest>): ListRevokedOperatorsRequest {
+  fromPartial(object: DeepPartial<ListRevokedOperatorsRequest>): ListRevokedOperatorsRequest {
     const message = createBaseListRevokedOperatorsRequest();
+    message.tokenFingerprint = object.tokenFingerprint ?? undefined;
+    message.tokenId = object.tokenId ?? undefined;
     return message;
   },
 };
 
 function createBaseListRevokedOperatorsResponse(): ListRevokedOperatorsResponse {
-  return { revoked: [] };
+  return { revoked: [], tokenRevoked: undefined };
 }
 
 export const ListRevokedOperatorsResponse: MessageFns<ListRevokedOperatorsResponse> = {
   encode(message: ListRevokedOperatorsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.revoked ?? []) {
       RevokedOperator.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.tokenRevoked !== undefined) {
+      writer.uint32(16).bool(message.tokenRevoked);
     }
     return writer;
   },
@@ -274,6 +315,14 @@ export const ListRevokedOperatorsResponse: MessageFns<ListRevokedOperatorsRespon
             message.revoked.push(RevokedOperator.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.tokenRevoked = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -292,6 +341,7 @@ export const ListRevokedOperatorsResponse: MessageFns<ListRevokedOperatorsRespon
   fromPartial(object: DeepPartial<ListRevokedOperatorsResponse>): ListRevokedOperatorsResponse {
     const message = createBaseListRevokedOperatorsResponse();
     message.revoked = object.revoked?.map((e) => RevokedOperator.fromPartial(e)) || [];
+    message.tokenRevoked = object.tokenRevoked ?? undefined;
     return message;
   },
 };

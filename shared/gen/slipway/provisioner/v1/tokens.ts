@@ -131,6 +131,8 @@ export interface TokenSummary {
     | undefined;
   /** As in IssueTokenRequest. */
   joinRule: string;
+  /** Set if the provisioner's revoked_tokens file lists it, and revoked_at is not set. */
+  revokedByFile?: boolean | undefined;
 }
 
 /** The request for RevokeTokens. */
@@ -726,6 +728,7 @@ function createBaseTokenSummary(): TokenSummary {
     revokedBy: "",
     revokedAt: undefined,
     joinRule: "",
+    revokedByFile: undefined,
   };
 }
 
@@ -766,6 +769,9 @@ export const TokenSummary: MessageFns<TokenSummary> = {
     }
     if (message.joinRule !== undefined && message.joinRule !== "") {
       writer.uint32(98).string(message.joinRule);
+    }
+    if (message.revokedByFile !== undefined) {
+      writer.uint32(104).bool(message.revokedByFile);
     }
     return writer;
   },
@@ -879,6 +885,14 @@ export const TokenSummary: MessageFns<TokenSummary> = {
             message.joinRule = reader.string();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.revokedByFile = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -910,6 +924,7 @@ export const TokenSummary: MessageFns<TokenSummary> = {
     message.revokedBy = object.revokedBy ?? "";
     message.revokedAt = object.revokedAt ?? undefined;
     message.joinRule = object.joinRule ?? "";
+    message.revokedByFile = object.revokedByFile ?? undefined;
     return message;
   },
 };

@@ -130,7 +130,7 @@ export interface ApproveIdentityRequest {
   identity: string;
   /**
    * The fingerprint of the node key. If it is empty, the name must be unbound and have exactly one pending
-   * machine, which must have shown a valid token.
+   * machine, which must have shown a valid token that has not been revoked since.
    */
   nodeKey: string;
   /**
@@ -150,6 +150,8 @@ export interface ApproveIdentityResponse {
   previousNodeKey: string;
   /** False if no machine with this key was pending, so that the fingerprint may be mistyped. */
   wasPending: boolean;
+  /** Set if the machine is known to have a revoked token, which no longer stops it. */
+  overridesRevocation?: boolean | undefined;
 }
 
 /** The request for RetireIdentity. */

@@ -26,12 +26,26 @@ export interface RevokeOperatorResponse {
 
 /** The request for ListRevokedOperators. */
 export interface ListRevokedOperatorsRequest {
+  /**
+   * Also checks the provisioning token with this fingerprint, which is 64 hex digits. Unlike ListTokens, this needs no
+   * admin.
+   */
+  tokenFingerprint?:
+    | string
+    | undefined;
+  /** That token's jti claim, if it has one. */
+  tokenId?: string | undefined;
 }
 
 /** The result of ListRevokedOperators. */
 export interface ListRevokedOperatorsResponse {
   /** In any order. */
   revoked: RevokedOperator[];
+  /**
+   * Whether the request's token is revoked, in the store or in revoked_tokens. Not set if the request has no token, or
+   * by releases before 0.6.0.
+   */
+  tokenRevoked?: boolean | undefined;
 }
 
 /** A revoked key. */

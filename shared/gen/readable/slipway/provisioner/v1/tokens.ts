@@ -113,6 +113,8 @@ export interface TokenSummary {
     | undefined;
   /** As in IssueTokenRequest. */
   joinRule: string;
+  /** Set if the provisioner's revoked_tokens file lists it, and revoked_at is not set. */
+  revokedByFile?: boolean | undefined;
 }
 
 /** The request for RevokeTokens. */

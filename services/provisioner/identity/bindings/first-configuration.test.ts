@@ -1,0 +1,215 @@
+import { appendFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { newRunId } from '../../../../shared/model/identity.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
+import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.js';
+import { RevokedTokens } from '../../../../shared/trust/revoked-tokens.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
+import { nodeRecord } from '../../../../test/support/node-records.js';
+import { memoryDeliveries } from '../../../../test/support/plans.js';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
+import { SiteWatch } from '../../diagnosis/site-watch.js';
+import type { NodeRecord, RecordedRun } from '../../model/node-record.js';
+import { Revocations } from '../../operator/revocations.js';
+import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
+import { BindingCommands, type BindingCommandsOptions } from './commands.js';
+
+const node = machine('n1', 1);
+const { identity, nodeKey } = node;
+const bound = { kind: 'BOUND' };
+const stopped = { kind: 'FAILED', reason: 'TOKEN_REVOKED' };
+const approvals = {
+  name: { identity, nodeKey: undefined, unverified: false },
+  selection: { identity, nodeKey, unverified: true },
+  fingerprint: { identity, nodeKey, unverified: false },
+};
+const events = { publish: () => {} };
+const discovery = {
+  sendRevocations: async () => ({ enforcedBy: [], unconfirmed: [] }),
+  describeObstacles: async () => [],
+};
+
+describe.each(['the store', 'the file', 'the file by its ID'])('a token that is revoked in %s', (place) => {
+  async function setUp() {
+    // A time before the file's ctime makes this clock date the file's entries.
+    const clock = new FakeClock(Date.UTC(2020, 0, 1));
+    const store = new MemoryKeyedStore();
+    const records = new Map<string, NodeRecord>();
+    const path = join(temporaryDirectory(), 'revoked');
+    writeFileSync(path, '');
+    const member = { kind: 'tokens', store, discovery, events, clock } as const;
+    const start = async () => {
+      const file = await RevokedTokens.open(path, { clock, log: silentLogger() });
+      onTestFinished(() => file?.close());
+      const keys = await openNodeKeys({ store, recordOf: (name) => records.get(name) }, file, clock);
+      const stored = new Revocations({ ...member, enforced: keys.tokenRevocations });
+      await stored.sync();
+      return { ...keys, stored };
+    };
+    const keys = await start();
+    const fleet = { hostReader: { get: () => undefined }, requests: { release: () => undefined } };
+    const commands = new BindingCommands({
+      ...keys,
+      deliveries: memoryDeliveries().deliveries,
+      events,
+      records,
+      fleet,
+    } as unknown as BindingCommandsOptions);
+    /** The stored revocation comes from another member. */
+    const revoke = async (token: Secret, { isPolled = true } = {}) => {
+      const { fingerprint, id } = readProvisioningToken(token.reveal());
+      await clock.advance(1);
+      if (place === 'the store')
+        await new Revocations({ ...member, enforced: undefined }).revoke([fingerprint], '', 'ann');
+      else appendFileSync(path, place === 'the file' ? `sha256:${fingerprint}\n` : `jti:${id}\n`);
+      await keys.stored.sync();
+      if (isPolled) await keys.tokenRevocations.refresh();
+      await clock.advance(1);
+    };
+    const approve = (by: keyof typeof approvals) => commands.approve(approvals[by], 'eve');
+    const leaked = await keys.token({ extensions: { role: 'db' } });
+    const gated = await keys.token({ requiresApproval: true });
+    return { ...keys, records, restart: start, revoke, approve, leaked, gated };
+  }
+
+  test('takes its machine off the pending list at once, and only the fingerprint then approves it', async () => {
+    const { enroller, keyRefusals, bindings, gated, revoke, approve, refused, restart } = await setUp();
+    await enroller.enrol(node, gated);
+    expect((await keyRefusals.pending()).machines).toHaveLength(1);
+    await revoke(gated, { isPolled: false });
+    for (const by of ['selection', 'name'] as const)
+      await expect(approve(by)).rejects.toMatchObject({ reason: 'FINGERPRINT_REQUIRED' });
+    expect((await keyRefusals.pending()).machines).toEqual([]);
+    expect(await refused()).toEqual(['TOKEN_REVOKED']);
+    expect(bindings.all.size).toBe(0);
+
+    await revoke(gated);
+    expect(await approve('fingerprint')).toMatchObject({ wasPending: true, overridesRevocation: true });
+    expect(await enroller.enrol(node, gated)).toMatchObject(bound);
+    expect(await (await restart()).enroller.settle(node)).toBeUndefined();
+  });
+
+  test("ends the finding's advice to approve its machine", async () => {
+    const { enroller, refusals, clock, gated, revoke } = await setUp();
+    const record = nodeRecord('n1', {
+      state: 'DEFERRED',
+      run: { outcome: 'DEFERRED', lastStep: 'ENROL' } as RecordedRun,
+    });
+    const diagnosis = async () => {
+      const watch = new SiteWatch({
+        listRefusals: (query) => refusals.list(query),
+        ownRefusals: () => refusals.own.list({ identity: '', limit: 10 }).refusals,
+        loadRollouts: async () => ({ missedUpdates: new Map(), queuedIn: () => undefined }),
+        areProfilesInvalid: () => false,
+        isEnrolmentClosed: () => false,
+        isPaused: () => false,
+        clock,
+      });
+      return JSON.stringify((await watch.current())(record));
+    };
+    await enroller.enrol(node, gated);
+    expect(await diagnosis()).toContain('identity approve');
+    await revoke(gated);
+    expect(await diagnosis()).not.toContain('approve');
+    expect(await diagnosis()).toContain('revoked');
+  });
+
+  /** Each brings the machine into a state without a configuration, and returns its token. */
+  const states: Record<string, (site: Awaited<ReturnType<typeof setUp>>) => Promise<Secret>> = {
+    'has enrolled': async ({ enroller, leaked }) => {
+      await enroller.enrol(node, leaked);
+      return leaked;
+    },
+    'failed after a delivering step began': async ({ enroller, leaked }) => {
+      await enroller.enrol(node, leaked);
+      await enroller.settle(node);
+      return leaked;
+    },
+    'has replaced another key': async ({ enroller, bind, clock, leaked }) => {
+      await bind(machine('n1', 2), { rebindUntil: clock.now() + 1_000 });
+      await enroller.enrol(node, leaked);
+      return leaked;
+    },
+    'was approved by name': async ({ enroller, approve, gated }) => {
+      await enroller.enrol(node, gated);
+      await approve('name');
+      return gated;
+    },
+    'has used an approval as a replacement': async ({ enroller, bind, approve, leaked }) => {
+      await bind(machine('n1', 2), { claims: '{}' });
+      await approve('fingerprint');
+      await enroller.enrol(node, leaked);
+      return leaked;
+    },
+    'enrolled under 0.5.0': async ({ bind, leaked }) => {
+      const { fingerprint, forHelperJson } = readProvisioningToken(leaked.reveal());
+      await bind(node, { provisional: true, token: fingerprint, claims: forHelperJson });
+      return leaked;
+    },
+  };
+
+  test.each(Object.entries(states))(
+    'stops a machine that %s, until its key is approved',
+    async (_, reach) => {
+      const site = await setUp();
+      const { enroller, revoke, approve, restart } = site;
+      const token = await reach(site);
+      await revoke(token);
+      expect(await enroller.settle(node)).toMatchObject(stopped);
+      expect(await (await restart()).enroller.enrol(node, undefined)).toMatchObject(stopped);
+      expect(await enroller.enrol(node, token)).toMatchObject(stopped);
+      await expect(approve('selection')).rejects.toMatchObject({ reason: 'FINGERPRINT_REQUIRED' });
+      expect(await approve('fingerprint')).toMatchObject({ overridesRevocation: true });
+      expect(await enroller.enrol(node, token)).toMatchObject(bound);
+      expect(await enroller.settle(node)).toBeUndefined();
+    },
+  );
+
+  test('stops a machine that was approved before it first reported', async () => {
+    const { enroller, leaked, revoke, approve } = await setUp();
+    await approve('fingerprint');
+    await revoke(leaked);
+    expect(await enroller.enrol(node, leaked)).toMatchObject(stopped);
+    expect(await enroller.enrol(node, undefined)).toMatchObject(stopped);
+  });
+
+  test('can be replaced by a token whose limits and claims then apply', async () => {
+    const { enroller, token, leaked, gated, revoke } = await setUp();
+    await enroller.enrol(node, leaked);
+    await revoke(leaked);
+    expect(await enroller.enrol(node, gated)).toMatchObject({ kind: 'DEFERRED' });
+    expect(await enroller.enrol(node, await token({ extensions: { role: 'web' } }))).toMatchObject({
+      claimsJson: expect.stringContaining('"role":"web"'),
+    });
+    expect(await enroller.settle(node)).toBeUndefined();
+  });
+
+  test('does not affect a node that was configured or adopted', async () => {
+    const { enroller, leaked, revoke } = await setUp();
+    const adopted = machine('n2', 2);
+    await enroller.enrol(adopted, leaked, true);
+    await enroller.enrol(node, leaked);
+    await enroller.settle(node);
+    await enroller.markConfigured(node);
+    await revoke(leaked);
+    for (const each of [node, adopted]) {
+      expect(await enroller.enrol(each, leaked)).toMatchObject(bound);
+      expect(await enroller.settle(each)).toBeUndefined();
+    }
+  });
+
+  test("does not affect a node that an older member configured, but needs more than the node's claim", async () => {
+    const { enroller, records, clock, leaked, revoke } = await setUp();
+    await enroller.enrol(node, leaked);
+    await revoke(leaked);
+    const confirmed = { runId: newRunId(), at: clock.now() };
+    records.set(identity, nodeRecord('n1', { confirmed }));
+    expect(await enroller.settle(node)).toMatchObject(stopped);
+    const run = { runId: confirmed.runId, endedAt: clock.now(), configurationDigest: 'ab' } as RecordedRun;
+    records.set(identity, nodeRecord('n1', { confirmed, run }));
+    expect(await enroller.settle(node)).toBeUndefined();
+  });
+});

@@ -1,0 +1,71 @@
+// Decides whether a revoked token stops a machine that has its name, but has not received its first configuration.
+
+import { ignoreErrors } from '../../../../shared/errors.js';
+import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.js';
+import type { TokenNames } from '../../../../shared/trust/revoked-tokens.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
+import type { Binding, Unconfigured } from '../../model/binding.js';
+import { findRun, type NodeRecord } from '../../model/node-record.js';
+
+export type RevocationEffect =
+  | { readonly kind: 'NONE' }
+  /** An operator has approved the machine's key since the revocation. */
+  | { readonly kind: 'OVERRIDDEN' }
+  | { readonly kind: 'STOPPED'; readonly reason: 'TOKEN_REVOKED'; readonly message: string };
+
+/** `revoked_tokens` cannot list a longer ID. */
+const maxIdLength = 256;
+
+/** Returns undefined if the machine has received a configuration. */
+export function unconfiguredOf(binding: Binding, record: NodeRecord | undefined): Unconfigured | undefined {
+  // A crash, or a member of 0.5.0, can leave the property set after a delivery.
+  if (hasConfirmedDelivery(binding, record)) return undefined;
+  if (binding.unconfigured !== undefined) return binding.unconfigured;
+  // Releases up to 0.5.0 wrote only these properties.
+  if (binding.unusedApproval) return { verifiedAt: binding.boundAt };
+  return binding.provisional ? {} : undefined;
+}
+
+/**
+ * Checks the tokens that the binding records too, so that a machine gains nothing by withholding its token.
+ *
+ * @param presented the token that the machine has now
+ */
+export function revocationEffect(
+  revocations: Pick<TokenRevocations, 'find'> | undefined,
+  binding: Binding,
+  record: NodeRecord | undefined,
+  presented?: TokenNames,
+): RevocationEffect {
+  const unconfigured = unconfiguredOf(binding, record);
+  if (unconfigured === undefined) return { kind: 'NONE' };
+  const found = [unconfigured.token, enrollingToken(binding), presented]
+    .filter((token) => token !== undefined)
+    .flatMap((token) => revocations?.find(token) ?? []);
+  if (found.length === 0) return { kind: 'NONE' };
+  const inForce = found.find(({ at }) => at >= (unconfigured.verifiedAt ?? 0));
+  if (inForce === undefined) return { kind: 'OVERRIDDEN' };
+  return { kind: 'STOPPED', reason: 'TOKEN_REVOKED', message: inForce.message };
+}
+
+/** Does not verify the token, so the result may only be used to refuse its holder. */
+export function namesOfToken(token: Secret | undefined): TokenNames | undefined {
+  if (token === undefined) return undefined;
+  const claims = ignoreErrors(() => readProvisioningToken(token.reveal()));
+  if (claims === undefined) return undefined;
+  const isListable = claims.id.length <= maxIdLength && /^[!-~]*$/.test(claims.id);
+  return { fingerprint: claims.fingerprint, id: isListable ? claims.id : '' };
+}
+
+function enrollingToken({ token, claims = '{}' }: Binding): TokenNames | undefined {
+  if (token === undefined) return undefined;
+  return { fingerprint: token, id: String(ignoreErrors(() => JSON.parse(claims).jti) ?? '') };
+}
+
+/** A confirmation alone can be the node's own claim, so the record must also have the run. */
+function hasConfirmedDelivery({ boundAt = 0 }: Binding, record: NodeRecord | undefined): boolean {
+  if (record?.confirmed === undefined) return false;
+  const run = findRun(record, record.confirmed.runId);
+  return Boolean(run?.configurationDigest) && (run?.endedAt ?? 0) > boundAt;
+}
