@@ -12,7 +12,6 @@ import { parseCertificates } from '../../shared/tls/certificate-chain.js';
 import { readCertificate } from '../../shared/tls/certificate-facts.js';
 import { compileRoles, defaultRolePatterns, type RolesOf } from '../../shared/tls/roles.js';
 import { keySha256 } from '../../shared/trust/ca-pin.js';
-import { readRevocationList } from '../../shared/trust/revoked-tokens.js';
 import { UsageError } from '../command-error.js';
 import { type ConnectionOptions, type Peer, resolveTarget } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
@@ -95,15 +94,6 @@ export function connectedSite(
   if (options.site !== undefined) return open(options);
   const choices = [options, { site: resolve(ca ?? '/', '../..') }, { site: '.' }];
   return choices.flatMap((choice) => ignoreErrors(() => open(choice)) ?? [])[0];
-}
-
-/** Returns the entries of the site's `revoked_tokens` files, without those of a file that cannot be read. */
-export async function revokedInFiles(
-  { revocationFiles }: OperatorSite,
-  onError: (error: unknown) => void,
-): Promise<Set<string>> {
-  const lists = await Promise.all(revocationFiles.map((path) => readRevocationList(path).catch(onError)));
-  return new Set(lists.flatMap((entries) => [...(entries ?? [])]));
 }
 
 /** @throws UsageError if the file is unreadable or damaged */

@@ -31,6 +31,7 @@ import {
 import { reissueSiteCredentials } from '../../site/certs/renew.js';
 import { type CaKind, caKinds } from '../../site/file-table.js';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
+import { siteRevocations } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
 import { checkServices, type ServiceCheck } from './check-services.js';
 import { approveCas, fetchCas, fetchServices } from './loaded.js';
@@ -210,9 +211,16 @@ async function approve(
 
 async function takeStep(call: Call, before: Rotation, step: Step): Promise<void> {
   const { site, cas, options, terminal } = call;
-  const conditions = before.written ? checklist(site, before, step) : [];
+  const lookUp = () => siteRevocations(site, terminal, { connections: () => [options] });
+  let revocations = lookUp();
+  const revoked = cas.includes('site') && step !== 'finish' ? await revocations.read() : undefined;
+  const conditions = before.written ? checklist(site, before, step, revoked) : [];
   if (!options.yes) print(call, conditions);
-  if (conditions.length > 0 && !options.yes) await confirm(`${steps[step].plan} ${nameCas(cas)}`, terminal);
+  if (conditions.length > 0 && !options.yes) {
+    await confirm(`${steps[step].plan} ${nameCas(cas)}`, terminal);
+    // The question may have been open for a long time.
+    revocations = lookUp();
+  }
   if (!isDeepStrictEqual(readRotations(site).at(-1), before))
     throw new CommandError('another call has continued the rotation; run the command again');
 
@@ -221,7 +229,8 @@ async function takeStep(call: Call, before: Rotation, step: Step): Promise<void>
   await saveRotation({ ...rotation, written: false });
   try {
     for (const file of writes) await writeAtomically(file, true);
-    if (step === 'switch' && cas.includes('site')) await reissueSiteCredentials(site, terminal.now());
+    if (step === 'switch' && cas.includes('site'))
+      await reissueSiteCredentials(site, terminal.now(), revocations);
   } catch (cause) {
     throw new CommandError(
       `the step is incomplete: ${messageOf(cause)}. Fix that, and run the command again`,
@@ -236,7 +245,7 @@ async function takeStep(call: Call, before: Rotation, step: Step): Promise<void>
       ...approvalsToCopy(site, cas),
     ]);
   if (step === 'add') print(call, ['Run "slipway backup" now, because earlier backups lack the new keys.']);
-  print(call, [...filesToCopy(site, cas), ...checklist(site, rotation, stepAfter[step])]);
+  print(call, [...filesToCopy(site, cas), ...checklist(site, rotation, stepAfter[step], revoked)]);
   await awaitReload(call, rotation);
 }
 

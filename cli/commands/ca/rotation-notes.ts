@@ -1,6 +1,5 @@
 // Formats the operator's tasks for each step of a rotation: preparing clients, copying files and visiting nodes.
 
-import { readFileSync } from 'node:fs';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { table } from '../../presentation/text/table.js';
@@ -9,6 +8,7 @@ import type { View } from '../../presentation/text/view.js';
 import { approvalFileOf, approvedCas } from '../../site/ca/approvals.js';
 import type { Rotation, Step } from '../../site/ca/rotation.js';
 import { casOf } from '../../site/ca/rotation-files.js';
+import type { Revocations } from '../../site/certs/revocation-lookup.js';
 import type { CaKind, Service } from '../../site/file-table.js';
 import { filesOfCa, sitePaths } from '../../site/file-table.js';
 import { secretsReminder } from '../../site/kubernetes/reminder.js';
@@ -40,10 +40,10 @@ const conditions: Partial<Record<Step, Record<CaKind, string[]>>> = {
 const maxListedNodes = 50;
 
 /** Returns the conditions for a step as a list, or no lines if it has none. */
-export function checklist(site: string, rotation: Rotation, step: Step): string[] {
+export function checklist(site: string, rotation: Rotation, step: Step, revoked?: Revocations): string[] {
   const items = rotation.cas.flatMap((kind) => conditions[step]?.[kind] ?? []);
   if (items.length === 0) return [];
-  const names = rotation.cas.includes('site') ? colleaguesOfOldCa(site, rotation).join(', ') : '';
+  const names = rotation.cas.includes('site') ? colleaguesOfOldCa(site, rotation, revoked).join(', ') : '';
   if (names)
     items.push(
       'Each holder of PEM files has loaded the latest ones, from "slipway operator add NAME --pem DIR".',
@@ -53,12 +53,11 @@ export function checklist(site: string, rotation: Rotation, step: Step): string[
 }
 
 /** Returns the colleagues who have an unrevoked certificate from the old CA, and none from the new one. */
-function colleaguesOfOldCa(site: string, rotation: Rotation): string[] {
+function colleaguesOfOldCa(site: string, rotation: Rotation, revoked: Revocations | undefined): string[] {
   const opened = ignoreErrors(() => openSite(site));
   if (opened === undefined) return [];
-  const revoked = opened.revocationFiles.map((path) => ignoreErrors(() => readFileSync(path, 'utf8'))).join();
   const holders = holdersOf(opened, () => {}).filter(
-    ({ role, name, keyHash }) => role !== 'service' && name !== role && !revoked.includes(keyHash),
+    ({ role, name, keyHash }) => role !== 'service' && name !== role && !revoked?.hasKey(keyHash),
   );
   const [old = [], next = []] = casOf(rotation, 'site').map(({ own: [ca] }) =>
     holders.filter(({ certificate }) => certificate.issuer === ca?.subject).map(({ name }) => name),

@@ -1,11 +1,14 @@
 // The `slipway certs` commands, which create and renew certificates.
 
 import { X509Certificate } from 'node:crypto';
+import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { makeDevelopmentCertificates } from '../../site/certs/development.js';
 import { dayMs, periodOf } from '../../site/certs/lifetimes.js';
 import { siteDirectories, siteFiles } from '../../site/file-table.js';
 import { collectHost } from '../../site/hosts.js';
+import { isSite } from '../../site/layout.js';
+import { siteRevocations } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
 import { defineRenew } from './renew-command.js';
 import { report } from './report.js';
@@ -32,12 +35,14 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
     .option('--force', 'renew the certificates, keeping the existing CA')
     .addHelpText('after', notes)
     .action(async (directory: string, options: DevOptions) => {
+      const site = resolve(directory, '..');
       const made = await makeDevelopmentCertificates({
         directory,
         days: options.days,
         hosts: options.host ?? [],
         operators: options.operator ?? [],
         force: options.force === true,
+        revocations: isSite(site) ? siteRevocations(site, terminal) : undefined,
         now: terminal.now(),
       });
       terminal.out(report(made));

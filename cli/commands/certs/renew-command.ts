@@ -14,6 +14,7 @@ import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
 import { collectHost } from '../../site/hosts.js';
 import { secretsReminder } from '../../site/kubernetes/reminder.js';
 import { isSite, systemDirectory } from '../../site/layout.js';
+import { connectionsTo, siteRevocations } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
 
 export function defineRenew(certs: Command, terminal: Terminal): void {
@@ -35,7 +36,14 @@ export function defineRenew(certs: Command, terminal: Terminal): void {
         if (directory !== undefined && (choice.site ?? choice.context) !== undefined)
           throw new UsageError('pass only one of DIR, --site and --context');
         const place = locate(directory === undefined ? choice : { site: directory }, terminal);
-        const results = await renewCredentials({ ...place, hosts: host, now: terminal.now() });
+        const { site } = place;
+        const revocations =
+          site === undefined
+            ? undefined
+            : siteRevocations(site, terminal, {
+                connections: () => connectionsTo(site, terminal, choice.context),
+              });
+        const results = await renewCredentials({ ...place, hosts: host, revocations, now: terminal.now() });
         terminal.out(results.map(lineOf).join(''));
         const states = results.map(({ state }) => state);
         if (states.includes('renewed')) {

@@ -20,6 +20,7 @@ import { type Host, parseHost } from '../../site/hosts.js';
 import { installCommands } from '../../site/kubernetes/advice.js';
 import { isOnKubernetes, isSite, layoutOf, siteFile } from '../../site/layout.js';
 import { type SiteNetwork, siteNetwork } from '../../site/network.js';
+import { siteRevocations } from '../../site/revocations.js';
 import { installSite, type Runtime } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
 import { isPublishing } from '../../site/settings.js';
@@ -85,6 +86,7 @@ export function defineInit(init: Command, terminal: Terminal): void {
         force: force === true,
         publish: publish === true || kubernetes === true,
         runtime,
+        revocations: isReplaced ? siteRevocations(resolve(directory), terminal) : undefined,
         now: terminal.now(),
       });
       const site = resolve(directory);

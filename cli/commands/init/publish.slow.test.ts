@@ -28,7 +28,10 @@ test.each(runtimes)(
     const site = testFolder();
     for (const more of [['--publish'], ['--force']]) {
       const { code, out, err } = await init(site, ...flags, ...more);
-      expect({ code, err }).toEqual({ code: 0, err: '' });
+      const warnings = more.includes('--force')
+        ? /^warning: could not check the revocations in the provisioner's store: .*\n$/
+        : /^$/;
+      expect({ code, err }).toEqual({ code: 0, err: expect.stringMatching(warnings) });
       expect(out).toContain(`slipway apply ${siteFile(site, 'profiles.yaml')}`);
       const { publish, profiles, secrets_dir: secrets, node_discovery: discovery } = settingsOf(site);
       expect([publish, profiles, secrets]).toEqual([true, undefined, siteFile(site, 'secrets')]);

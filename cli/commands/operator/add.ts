@@ -13,7 +13,6 @@ import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { formatHostPort, parseHostPort } from '../../../shared/net/addresses.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
-import { printable } from '../../../shared/telemetry/printable.js';
 import { roleUris } from '../../../shared/tls/roles.js';
 import {
   type IssuedCertificate,
@@ -28,6 +27,7 @@ import { jsonDocument } from '../../presentation/json/print.js';
 import { recordCertificate } from '../../site/certs/development.js';
 import { matchesKey } from '../../site/certs/inspect.js';
 import { newestOf, periodOf, validity } from '../../site/certs/lifetimes.js';
+import type { Revocations } from '../../site/certs/revocation-lookup.js';
 import { contextOf } from '../../site/context.js';
 import { siteDirectories, sitePaths } from '../../site/file-table.js';
 import { findSite, type SiteChoice } from '../../site/find.js';
@@ -41,8 +41,8 @@ import {
   openSite,
   type PersonRole,
   personRoles,
-  revokedInFiles,
 } from '../../site/operators.js';
+import { connectionsTo, siteRevocations } from '../../site/revocations.js';
 import { readReportAddress } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
 import { checkPemDirectory, connectionLines, pemFiles, pemPaths } from './pem-files.js';
@@ -61,14 +61,17 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     throw new UsageError(`${name} would be mistaken for a service or a key hash; choose another name`);
   const site = openSite(findSite(options, terminal));
   const earlier = holdersOf(site, terminal.err).filter((each) => each.name === name);
-  let isListComplete = true;
-  const revoked = await revokedInFiles(site, (error) => {
-    isListComplete = false;
-    terminal.err(`warning: ${printable(messageOf(error))}\n`);
-  });
+  const sources = {
+    connections: () => connectionsTo(site.directory, terminal, options.context),
+    token: undefined,
+  };
+  const lookup = siteRevocations(site.directory, terminal, sources);
+  const revoked = earlier.length === 0 ? undefined : await lookup.read();
+  const unread = revoked?.unchecked.map(({ source }) => source) ?? [];
   const chosen = personRoles.find((each) => options[each]);
   const role = chosen ?? roleToKeep(earlier, revoked);
-  if (role === 'admin' && chosen === undefined && !isListComplete)
+  const wasAdmin = roleToKeep(earlier, undefined) === 'admin';
+  if (wasAdmin && chosen === undefined && unread.includes('file'))
     throw new CommandError(
       `cannot check whether the admin ${name} is revoked; correct revoked_tokens, or pass --admin or --operator`,
     );
@@ -134,6 +137,15 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
       `Wrote ca.pem, cert.pem and key.pem to ${pem}. Keep key.pem private.\n` +
         `${connectionLines(site, addresses.provisioner).join('\n')}\n`,
     );
+  const undo = `run "slipway operator revoke ${name}"`;
+  if (latestOf(earlier).some(({ keyHash }) => revoked?.hasKey(keyHash)))
+    lookup.warn(
+      `${name} was revoked, and the new certificate gives access again with the ${role} role; if that is a mistake, ${undo}`,
+    );
+  else if (unread.length > 0 && chosen === undefined)
+    lookup.warn(
+      `${name} has the ${role} role, but may have been revoked; check "slipway operator list" once the site runs, and if so, ${undo}`,
+    );
   if (role !== 'admin' && earlier.some((each) => isAdmin(each, revoked)))
     terminal.err(
       `warning: ${name} also has an admin's certificate, which works until it expires or is revoked; see "slipway operator list"\n`,
@@ -153,16 +165,21 @@ function destinationsOf(
 }
 
 /** Adding a name again renews it, and must not widen its access. It stays an admin if its latest certificate is an unrevoked admin certificate. */
-function roleToKeep(earlier: readonly Holder[], revoked: ReadonlySet<string>): PersonRole {
-  const issuedAt = ({ certificate }: Holder) => periodOf(certificate).from;
-  const newest = Math.max(...earlier.map(issuedAt));
-  const latest = earlier.filter((each) => issuedAt(each) === newest);
+function roleToKeep(earlier: readonly Holder[], revoked: Revocations | undefined): PersonRole {
+  const latest = latestOf(earlier);
   if (latest.length > 0 && latest.every((each) => isAdmin(each, revoked))) return 'admin';
   return earlier.some(({ role }) => role === 'viewer') ? 'viewer' : 'operator';
 }
 
-function isAdmin({ role, keyHash }: Holder, revoked: ReadonlySet<string>): boolean {
-  return role === 'admin' && !revoked.has(`sha256:${keyHash}`);
+/** Returns several certificates if they were issued in the same second. */
+function latestOf(holders: readonly Holder[]): Holder[] {
+  const issuedAt = ({ certificate }: Holder) => periodOf(certificate).from;
+  const newest = Math.max(...holders.map(issuedAt));
+  return holders.filter((each) => issuedAt(each) === newest);
+}
+
+function isAdmin({ role, keyHash }: Holder, revoked: Revocations | undefined): boolean {
+  return role === 'admin' && !revoked?.hasKey(keyHash);
 }
 
 /** Defaults to the host that nodes use, because the site's own context has a loopback address. */

@@ -29,7 +29,7 @@ async function newSite() {
     JSON.parse((await slipway(['operator', 'list', '--json'], { env, now })).out).operators.map(
       ({ name, role, state }: Record<string, string>) => `${name} ${role} ${state}`,
     );
-  return { home, site, file, run, add, list };
+  return { home, env, site, file, run, add, list };
 }
 
 /** Returns the path of each entry below a directory, with the text of each file. */
@@ -200,18 +200,25 @@ it.runIf(process.geteuid?.() === 0)(
 );
 
 it("issues an admin only on request, and renews the role of a name's latest certificate", async () => {
-  const { home, site, file, run, list } = await newSite();
+  const { env, site, file, run, list } = await newSite();
   let minutes = 0;
   const add = async (...flags: string[]) => {
-    const options = { env: { HOME: home }, now: new Date(Date.now() + ++minutes * 60_000) };
+    const options = { env, now: new Date(Date.now() + ++minutes * 60_000) };
     const { err } = await slipway(['operator', 'add', 'eve', '--output', file, ...flags], options);
     const { subjectAltName = '' } = new X509Certificate(JSON.parse(readFileSync(file, 'utf8')).cert);
     return { roles: subjectAltName.replaceAll('URI:slipway:role:', ''), err };
   };
-  const admin = { roles: 'operator, admin', err: '' };
+  const admin = {
+    roles: 'operator, admin',
+    err: expect.stringMatching(/^warning: could not check the revocations in the provisioner's store: .*\n$/),
+  };
+  const renewed = {
+    roles: 'operator, admin',
+    err: expect.stringContaining('eve has the admin role, but may have been revoked'),
+  };
   const demoted = { roles: 'operator', err: expect.stringContaining("also has an admin's certificate") };
   expect(await add()).toEqual({ roles: 'operator', err: '' });
-  expect([await add('--admin'), await add()]).toEqual([admin, admin]);
+  expect([await add('--admin'), await add()]).toEqual([admin, renewed]);
   expect([await add('--operator'), await add()]).toEqual([demoted, demoted]);
   expect((await run('operator', 'add', 'eve', '--admin', '--viewer')).code).toBe(2);
   await add('--admin');
@@ -224,7 +231,7 @@ it("issues an admin only on request, and renews the role of a name's latest cert
   writeFileSync(revocations, `${valid}sha256:typo\n`);
   expect((await add()).err).toContain('cannot check whether the admin eve is revoked');
   writeFileSync(revocations, valid);
-  expect(await add()).toEqual({ roles: 'operator', err: '' });
+  expect(await add()).toEqual({ roles: 'operator', err: expect.stringContaining('eve was revoked') });
 
   const settings = join(site, 'provisioner.yaml');
   writeFileSync(

@@ -3,19 +3,13 @@
 import { messageOf } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { buildCertificatePath, containsAuthority } from '../../../shared/tls/certificate-chain.js';
-import { withOperators } from '../../connection/connect.js';
 import type { ConnectionOptions } from '../../connection/options.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { table } from '../../presentation/text/table.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { SiteChoice } from '../../site/find.js';
-import {
-  certificatesIn,
-  connectedSite,
-  type Holder,
-  holdersOf,
-  revokedInFiles,
-} from '../../site/operators.js';
+import { certificatesIn, connectedSite, type Holder, holdersOf } from '../../site/operators.js';
+import { readRevocations } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
 
 export type ListOptions = ConnectionOptions & SiteChoice & { readonly json?: true };
@@ -23,19 +17,16 @@ export type ListOptions = ConnectionOptions & SiteChoice & { readonly json?: tru
 /** Needs the site's files or the provisioner, and warns if it has only one of them. */
 export async function listOperators(options: ListOptions, terminal: Terminal): Promise<void> {
   const site = connectedSite(options, terminal);
-  const warn = (error: unknown) => {
+  const sources = { sites: site ? [site.directory] : [], connections: () => [options] };
+  const { stored, hasKey, unchecked } = await readRevocations(sources, terminal);
+  for (const { error } of unchecked) {
     if (site === undefined) throw error;
     terminal.err(`warning: some revocations may be missing: ${printable(messageOf(error))}\n`);
-    return [];
-  };
-  const stored = await withOperators(options, terminal, ({ client, call }) =>
-    call(client.listRevokedOperators, {}),
-  ).then(({ revoked }) => revoked, warn);
+  }
   const revoked = new Map(stored.map((each) => [each.keyHash, each]));
-  const inFiles = site ? await revokedInFiles(site, warn) : new Set<string>();
   const trusted = site ? certificatesIn(site.caFile) : [];
   const stateOf = ({ keyHash, certificate, intermediates }: Holder) => {
-    if (revoked.has(keyHash) || inFiles.has(`sha256:${keyHash}`)) return 'revoked';
+    if (hasKey(keyHash)) return 'revoked';
     if (new Date(certificate.validTo) < terminal.now()) return 'expired';
     const path = buildCertificatePath(certificate, [...trusted, ...intermediates]);
     return containsAuthority(path, trusted) ? 'valid' : 'ca-dropped';

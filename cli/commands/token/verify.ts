@@ -10,15 +10,18 @@ import {
   identityProblem,
   verifyProvisioningToken,
 } from '../../../shared/trust/provisioning-token.js';
-import { isRevoked } from '../../../shared/trust/revoked-tokens.js';
+import { isRevoked, type TokenNames } from '../../../shared/trust/revoked-tokens.js';
 import { verifyServerToken } from '../../../shared/trust/server-token.js';
 import { isSignedBySeed } from '../../../shared/trust/signed-by-seed.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { VerificationKey } from '../../../shared/trust/verification-key.js';
 import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
 import { CommandError, UsageError } from '../../command-error.js';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { readText } from '../../files/read.js';
+import { connectedSite } from '../../site/operators.js';
 import { readList } from '../../site/revocation-list.js';
+import { readRevocations, warnOfUnchecked } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
 
 const purposes = ['provisioning', 'server'] as const;
@@ -26,7 +29,7 @@ const purposes = ['provisioning', 'server'] as const;
 type Purpose = (typeof purposes)[number];
 
 export function addVerifyCommand(token: Command, terminal: Terminal): void {
-  token
+  const command = token
     .command('verify')
     .description('Verify a provisioning token or a server token with the checks that the services apply')
     .argument('<FILE>', 'token file ("-" for standard input)')
@@ -41,25 +44,25 @@ export function addVerifyCommand(token: Command, terminal: Terminal): void {
     )
     .option('--revoked-tokens <FILE>', 'also reject a provisioning token that this file lists')
     .option('--identity <NAME>', 'also require that the token is valid for this node')
-    .addHelpText('after', '\nExit codes: 0 valid, 1 invalid, 2 invalid arguments or unreadable input.')
-    .action(async (file: string, options: Options) => {
-      const text = await readText(file, 'the token', terminal);
-      const key = await openKey(options.key);
-      try {
-        terminal.out(`valid: ${printable(await verify(text, key, options, terminal.now()))}\n`);
-      } catch (error) {
-        if (!(error instanceof TrustError)) throw error;
-        if (error.fault === 'SIGNATURE' && (await isSignedBySeed(text, key))) {
-          throw new UsageError(
-            '--key: this is the private key that signed the token; pass the public key instead',
-          );
-        }
-        throw new CommandError(`not valid, ${error.fault}: ${error.message}`);
+    .addHelpText('after', '\nExit codes: 0 valid, 1 invalid, 2 invalid arguments or unreadable input.');
+  addConnectionOptions(command, 'provisioner').action(async (file: string, options: Options) => {
+    const text = await readText(file, 'the token', terminal);
+    const key = await openKey(options.key);
+    try {
+      terminal.out(`valid: ${printable(await verify(text, key, options, terminal))}\n`);
+    } catch (error) {
+      if (!(error instanceof TrustError)) throw error;
+      if (error.fault === 'SIGNATURE' && (await isSignedBySeed(text, key))) {
+        throw new UsageError(
+          '--key: this is the private key that signed the token; pass the public key instead',
+        );
       }
-    });
+      throw new CommandError(`not valid, ${error.fault}: ${error.message}`);
+    }
+  });
 }
 
-interface Options {
+interface Options extends ConnectionOptions {
   readonly key: string;
   readonly purpose?: Purpose;
   readonly revokedTokens?: string;
@@ -80,10 +83,11 @@ async function openKey(setting: string): Promise<VerificationKey> {
 async function verify(
   text: string,
   key: VerificationKey,
-  { purpose: wanted, revokedTokens, identity: node }: Options,
-  date: Date,
+  options: Options,
+  terminal: Terminal,
 ): Promise<string> {
-  const now = date.getTime() / 1000;
+  const { purpose: wanted, revokedTokens, identity: node } = options;
+  const now = terminal.now().getTime() / 1000;
   if ((wanted ?? statedPurpose(text)) === 'provisioning') {
     const claims = await verifyProvisioningToken(text, key, now);
     if (revokedTokens !== undefined && isRevoked(await readList(revokedTokens), claims)) {
@@ -91,6 +95,7 @@ async function verify(
     }
     const problem = node === undefined ? undefined : identityProblem(claims, node);
     if (problem !== undefined) throw new TrustError('CLAIM', problem);
+    await checkSiteRevocations(claims, options, terminal);
     const scope = claims.identities === undefined ? '' : ` for ${claims.identities.join(', ')}`;
     const kind =
       claims.joinRule === undefined ? 'a provisioning token' : `a join token (rule ${claims.joinRule})`;
@@ -101,6 +106,15 @@ async function verify(
     throw new TrustError('CLAIM', `the token is for ${printable(identity)}, not for ${node}`);
   }
   return `a server token for ${identity}, ${endOf(expiresAt)}`;
+}
+
+/** @throws TrustError if the site that the connection leads to has revoked the token */
+async function checkSiteRevocations(token: TokenNames, options: Options, terminal: Terminal): Promise<void> {
+  const site = connectedSite(options, terminal);
+  const sources = { sites: site ? [site.directory] : [], connections: () => [options], token };
+  const found = await readRevocations(sources, terminal);
+  if (found.hasToken) throw new TrustError('REVOKED', 'the site has revoked the token');
+  warnOfUnchecked(found, terminal);
 }
 
 function endOf(expiresAt: number | undefined): string {

@@ -24,6 +24,7 @@ import {
   readIfExists,
 } from './inspect.js';
 import { lifetimeDays, validity } from './lifetimes.js';
+import type { RevocationLookup } from './revocation-lookup.js';
 
 export interface DevelopmentOptions {
   readonly directory: string;
@@ -33,10 +34,12 @@ export interface DevelopmentOptions {
   readonly hosts: readonly string[];
   /** Names of additional certificates with the operator role. */
   readonly operators?: readonly string[];
-  /** Issues the certificate `operator` for an admin. Without it, a renewed certificate keeps its role. */
+  /** Issues the certificate `operator` for an admin. Without it, a renewed certificate keeps its role unless it is revoked. */
   readonly grantsAdmin?: boolean;
   /** Renews existing certificates. The CA is always kept. */
   readonly force: boolean;
+  /** Undefined if the directory is not part of an existing site. */
+  readonly revocations?: RevocationLookup | undefined;
   readonly now: Date;
 }
 
@@ -94,6 +97,10 @@ export async function makeDevelopmentCertificates(
   ];
   if (problems.length > 0) throw new CommandError(problems.join('\nslipway: '));
 
+  const revoked = await revokedClients(
+    missing.map(({ member }) => member),
+    options,
+  );
   await mkdir(directory, { recursive: true });
   const issuer =
     authority.certificatePem === undefined ? await createSiteAuthority(options) : authority.issuer;
@@ -104,8 +111,10 @@ export async function makeDevelopmentCertificates(
       results.push({ name: member.name, state: 'kept', certificatePem: existing.certificatePem });
     } else if (issuer !== undefined) {
       const hosts = [...names, ...options.hosts];
+      const losesAdmin = member.role === 'admin' && revoked.has(member) && !options.grantsAdmin;
+      const role = losesAdmin ? 'operator' : member.role;
       const issued = await issueCertificate(
-        certificateRequest(member, issuer, { ...options, hosts }),
+        certificateRequest({ ...member, role }, issuer, { ...options, hosts }),
         issuer,
       );
       const replaced =
@@ -113,6 +122,10 @@ export async function makeDevelopmentCertificates(
       if (replaced && tryParseCertificate(replaced))
         await recordCertificate(directory, member.name, replaced);
       await writePair(directory, member.name, issued, true);
+      if (revoked.has(member))
+        options.revocations?.warn(
+          `${member.name}.pem was revoked, and now has a new key with the ${role} role; keep it from the former holder`,
+        );
       const state = existing.kind === 'MISSING' ? 'new' : 'renewed';
       results.push({ name: member.name, state, certificatePem: issued.certificatePem });
     }
@@ -131,6 +144,21 @@ async function wantedMembers({ directory, operators, grantsAdmin }: DevelopmentO
     (name): Member => ({ name, isService: false, role: 'operator' }),
   );
   return [...standard, ...additional];
+}
+
+/** Returns the clients whose current certificate is revoked. */
+async function revokedClients(
+  wanted: readonly Member[],
+  { directory, revocations }: DevelopmentOptions,
+): Promise<Set<Member>> {
+  const revoked = new Set<Member>();
+  for (const member of wanted.filter(({ isService }) => !isService)) {
+    const current = tryParseCertificate(
+      (await readIfExists(pathsOf(directory, member.name).certificate)) ?? '',
+    );
+    if (current && (await revocations?.read())?.hasKey(keySha256(current))) revoked.add(member);
+  }
+  return revoked;
 }
 
 /** Keeps a client's certificate, so that it can be revoked by name. Returns the copy's path. */

@@ -5,17 +5,20 @@ import { type CaPin, pinOf } from '../../../shared/trust/ca-pin.js';
 import { backdatedSeconds } from '../../../shared/trust/claims.js';
 import { decodeToken } from '../../../shared/trust/compact-token.js';
 import { newKsuid } from '../../../shared/trust/ksuid.js';
+import { type ProvisioningClaims, readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
 import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.js';
 import { writeAtomically } from '../../files/write.js';
 import { sitePaths } from '../file-table.js';
 import { siteFile } from '../layout.js';
 import { readIfExists } from './inspect.js';
 import { isDue, type Period, type Renewal } from './lifetimes.js';
+import type { RevocationLookup } from './revocation-lookup.js';
 
 type Claims = Readonly<Record<string, unknown>>;
 
 /**
- * Renews the token if it is due or pins another CA, and replaces it in the site's user data.
+ * Renews the token if it is due or pins another CA, and replaces it in the site's user data. A revoked token is kept,
+ * because its successor would be valid.
  *
  * @param authority the site's CA; if undefined, the token keeps its pin
  * @returns undefined if the site has no token file
@@ -25,6 +28,7 @@ export async function renewToken(
   site: string,
   authority: X509Certificate | undefined,
   now: Date,
+  revocations?: RevocationLookup,
 ): Promise<Renewal | undefined> {
   const path = siteFile(site, sitePaths.token);
   const oldToken = await readIfExists(path);
@@ -35,6 +39,10 @@ export async function renewToken(
   const pinsAnotherCa = pin !== undefined && !matchesPin(oldClaims, pin);
   const needsRenewal = pinsAnotherCa || isDue(period, now);
   if (!needsRenewal) return { path, state: 'kept', until: period.until };
+  if ((await revocations?.read())?.hasToken) {
+    const note = 'It is revoked, so it was not renewed. Create tokens with "slipway user-data".';
+    return { path, state: 'kept', until: period.until, note };
+  }
 
   const keyPath = siteFile(site, sitePaths.signingKey);
   const key = await readIfExists(keyPath);
@@ -50,6 +58,13 @@ export async function renewToken(
   const nextStep = 'Put the new token into the images that have the old one.';
   const note = warning === undefined ? nextStep : `${nextStep} ${warning}`;
   return { path, state: 'renewed', until: expiresAt * 1000, note };
+}
+
+/** Returns undefined if the site has no readable token. */
+export function readSiteToken(site: string): Promise<ProvisioningClaims | undefined> {
+  return readIfExists(siteFile(site, sitePaths.token))
+    .then((text) => readProvisioningToken(text ?? ''))
+    .catch(() => undefined);
 }
 
 /** Returns a warning if the user data lacks the old token, as after an edit or an interrupted renewal. */

@@ -17,6 +17,7 @@ import { coversHost, inspectAuthority, isIssuedBy, pathsOf, readIfExists } from 
 import { dayMs, isDue, lifetimeDays, periodOf, type Renewal, validity } from './lifetimes.js';
 import { announceRenewal, renewAuthority } from './renew-authority.js';
 import { renewToken } from './renew-token.js';
+import type { RevocationLookup } from './revocation-lookup.js';
 
 export interface RenewOptions {
   /** The directory of the site CA's key. */
@@ -25,6 +26,8 @@ export interface RenewOptions {
   readonly site: string | undefined;
   /** Names to add to the services' certificates. */
   readonly hosts: readonly string[];
+  /** Undefined if the directory is not part of an existing site. */
+  readonly revocations?: RevocationLookup | undefined;
   readonly now: Date;
 }
 
@@ -59,16 +62,28 @@ export async function renewCredentials(options: RenewOptions): Promise<Renewal[]
     return undefined;
   });
   await attempt(siteFile(site, sitePaths.token), () =>
-    renewToken(site, issuer && new X509Certificate(issuer.certificatePem), now),
+    renewToken(site, issuer && new X509Certificate(issuer.certificatePem), now, options.revocations),
   );
   return results;
 }
 
 /** Issues new keys, certificates and a token under the CA that matches certs/ca-key.pem. @throws CommandError */
-export async function reissueSiteCredentials(site: string, now: Date): Promise<void> {
+export async function reissueSiteCredentials(
+  site: string,
+  now: Date,
+  revocations?: RevocationLookup,
+): Promise<void> {
   const directory = join(site, siteDirectories.certificates);
-  const { authority } = await makeDevelopmentCertificates({ directory, hosts: [], force: true, now });
-  await renewToken(site, new X509Certificate(authority.certificatePem), now);
+  const { authority } = await makeDevelopmentCertificates({
+    directory,
+    hosts: [],
+    force: true,
+    now,
+    revocations,
+  });
+  const token = await renewToken(site, new X509Certificate(authority.certificatePem), now, revocations);
+  if (token?.state === 'kept' && token.note !== undefined)
+    revocations?.warn(`${sitePaths.token}: ${token.note}`);
 }
 
 /** Returns the names that `certs dev --operator` has added. */
@@ -81,7 +96,7 @@ function additionalNames(directory: string): string[] {
 async function renewMember(
   name: string,
   issuer: IssuedCertificate,
-  { directory, hosts, now }: RenewOptions,
+  { directory, hosts, now, revocations }: RenewOptions,
 ): Promise<Renewal | undefined> {
   const path = pathsOf(directory, name).certificate;
   if (!existsSync(path)) return undefined;
@@ -113,6 +128,8 @@ async function renewMember(
   const wouldHelp = dates.notAfter.getTime() > until || from > now.getTime();
   if (added.length === 0 && !(wouldHelp && isDue({ from, until }, now, days * dayMs)))
     return { path, state: 'kept', until };
+  if (!isService && (await revocations?.read())?.hasKey(keySha256(current)))
+    return { path, state: 'kept', until, note: 'Its key is revoked, so it was not renewed.' };
   const renewed = await renewCertificate(String(current), { ...dates, hosts: added }, issuer);
   await writeAtomically({ path, text: renewed + chain.join(''), isPrivate: false }, true);
   return {

@@ -19,6 +19,7 @@ import { copyOwner, writeAtomically } from '../../files/write.js';
 import { createAuthorities } from '../certs/authorities.js';
 import { makeDevelopmentCertificates } from '../certs/development.js';
 import { lifetimeDays } from '../certs/lifetimes.js';
+import type { RevocationLookup } from '../certs/revocation-lookup.js';
 import { readPublishedPorts } from '../compose-file.js';
 import { siteDirectories, siteFiles, sitePaths } from '../file-table.js';
 import type { Host } from '../hosts.js';
@@ -60,6 +61,8 @@ export interface SiteOptions {
   /** Switches the site to published profiles, and makes its operator an admin. A site that publishes does not need it. */
   readonly publish: boolean;
   readonly runtime: Runtime;
+  /** Undefined if the site is new. */
+  readonly revocations?: RevocationLookup | undefined;
   readonly now: Date;
 }
 
@@ -76,6 +79,7 @@ export async function createSite({
   publish,
   runtime,
   now,
+  revocations,
 }: SiteOptions): Promise<string[]> {
   const layout = runtime === 'compose' ? 'compose' : 'flat';
   const path = (name: keyof typeof sitePaths) => siteFile(directory, sitePaths[name], layout);
@@ -99,9 +103,14 @@ export async function createSite({
     directory: join(directory, siteDirectories.certificates),
     hosts: [host.name],
     grantsAdmin: publish,
+    revocations,
     force,
     now,
   });
+  if ((await revocations?.read())?.hasToken)
+    revocations?.warn(
+      `${sitePaths.token} was revoked, and is replaced with a valid token; revoke that too if the site must have none`,
+    );
   const nowSeconds = Math.floor(now.getTime() / 1000);
   const token = await mintProvisioningToken(
     {

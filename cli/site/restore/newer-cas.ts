@@ -10,6 +10,7 @@ import { recoverApprovals } from '../ca/approvals.js';
 import { type Rotation, readRotations, rotationSteps, rotationsDirectory } from '../ca/rotation.js';
 import { statementsOf } from '../ca/rotation-files.js';
 import { reissueSiteCredentials } from '../certs/renew.js';
+import type { RevocationLookup } from '../certs/revocation-lookup.js';
 import type { SiteFile } from '../file-table.js';
 import { type CaKind, caKinds, filesOfCa, siteFiles, sitePaths } from '../file-table.js';
 import { layoutOf, placeOf, siteFile } from '../layout.js';
@@ -24,7 +25,12 @@ export interface NewerCas {
 }
 
 /** Copies the newer CAs into the staged site. Damaged files do not prevent the restore. */
-export async function keepNewerCas(site: string, staged: string, now: Date): Promise<NewerCas> {
+export async function keepNewerCas(
+  site: string,
+  staged: string,
+  now: Date,
+  revocations: RevocationLookup,
+): Promise<NewerCas> {
   const caKeys = caKinds.map((kind) => filesOfCa(kind).key);
   const keys = siteFiles
     .filter(({ path, restore }) => restore === 'fixed-key' || caKeys.includes(path))
@@ -50,7 +56,7 @@ export async function keepNewerCas(site: string, staged: string, now: Date): Pro
   }
   await recoverApprovals(staged);
   if (stale.some(({ restore }) => restore === 'issued')) {
-    const isReissued = await reissueSiteCredentials(staged, now).then(
+    const isReissued = await reissueSiteCredentials(staged, now, revocations).then(
       () => true,
       () => false,
     );

@@ -29,6 +29,7 @@ import { storeOf } from '../backup/site-store.js';
 import { createStaging } from '../backup/staging.js';
 import { type Service, services, siteDirectories, sitePaths } from '../file-table.js';
 import { isOnKubernetes, isSite, layoutOf, placeOf, siteFile } from '../layout.js';
+import { siteRevocations } from '../revocations.js';
 import { adoptProject } from '../runtime/compose-project.js';
 import { createKubernetesFiles } from '../runtime/kubernetes.js';
 import type { Runtime } from '../runtime/runtime.js';
@@ -119,7 +120,8 @@ async function restoreStaged(job: RestoreJob): Promise<RestoredSite> {
   const oldFiles = await replacedEntries(site);
   const staged = join(staging, archivePaths.site);
   const files = await stageFiles(job, manifest);
-  const newerCas = await keepNewerCas(site, staged, terminal.now());
+  const revocations = siteRevocations(staged, terminal, { sites: [site, staged], connections: () => [] });
+  const newerCas = await keepNewerCas(site, staged, terminal.now(), revocations);
   await keepOperators(site, staged, terminal.err);
   await prepareSnapshot(job, files.runtime, oldStore);
   const pending = stageStore(staging, { id, force: options.force === true });
