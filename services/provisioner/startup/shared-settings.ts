@@ -102,16 +102,6 @@ function comparedTerms({ issuer, claims, names, identity }: JoinRuleSettings): u
   return [issuer, conditions.sort(), names.toSorted(), identity];
 }
 
-/** Returns the settings on which a node's assessment depends, as JSON data. */
-export function assessedSettings(config: ProvisionerConfig, trust: Pick<Trust, 'tls' | 'tpms'>): unknown {
-  return [
-    [config.features, config.node_keys, config.helper !== undefined, trust.tpms !== undefined],
-    [config.server_jwt_validity, config.upgrades_optional, config.upgrades_repository],
-    [config.cert_deny_list?.toSorted(), config.cert_allowed_names?.toSorted()],
-    [config.tls.roles, trust.tls?.files.current.caPem],
-  ];
-}
-
 /** A list can have 100,000 entries, and rarely changes. */
 const listDigests = new WeakMap<RevocationList, string>();
 

@@ -7,7 +7,7 @@ import { CandidatePacer } from '../../publishing/candidate-pacer.js';
 import type { NodeSelector } from '../../selection/selector.js';
 import { type BasisOptions, BasisSource } from '../../updates/plan/basis.js';
 import { type PlannedCandidate, Planner, type PlannerOptions } from '../../updates/plan/planner.js';
-import { assessedSettings } from '../shared-settings.js';
+import { assessedSettings } from '../assessed-settings.js';
 import type { Base } from './base.js';
 import type { Runs } from './run.js';
 import type { Network } from './transport.js';
