@@ -1,14 +1,15 @@
-// Downloads a file for the command itself. `fetch` would not do, because it always decodes a Content-Encoding.
+// Downloads a file for the command itself.
 
-import { get as getHttp, type IncomingMessage } from 'node:http';
-import { get as getHttps } from 'node:https';
+import type { IncomingMessage } from 'node:http';
 import { constants, gunzipSync } from 'node:zlib';
 import { formatDuration } from '../../../shared/config/durations.js';
+import { sendRequest } from '../../../shared/http/request.js';
 import { type Chunks, gunzip, isGzip, isTar, peek } from '../../files/streams.js';
 
 /** A download fails after this long without data, here and on the nodes. */
 export const stallSeconds = 60;
 
+const requestHeaders = { accept: '*/*', 'accept-encoding': 'identity', 'user-agent': 'slipway' };
 const maxRedirects = 20;
 const redirectStatuses = [301, 302, 303, 307, 308];
 /** Enough gzip data for a tar header. */
@@ -25,10 +26,11 @@ export async function* download(url: URL, stallMs: number = stallSeconds * 1000)
 }
 
 async function followRedirects(first: URL, stallMs: number): Promise<IncomingMessage> {
+  const idleTimeout = { ms: stallMs, message: `no data arrived for ${formatDuration(stallMs)}` };
   let url = first;
   for (let redirects = 0; redirects <= maxRedirects; redirects++) {
     if (url.username + url.password !== '') throw new Error('the URL contains credentials');
-    const response = await request(url, stallMs);
+    const response = await sendRequest(url, { headers: requestHeaders, idleTimeout });
     const { statusCode = 0, headers } = response;
     if (statusCode >= 200 && statusCode < 300) return response;
     response.destroy();
@@ -37,22 +39,6 @@ async function followRedirects(first: URL, stallMs: number): Promise<IncomingMes
     url = new URL(headers.location, url);
   }
   throw new Error(`the server redirected more than ${maxRedirects} times`);
-}
-
-function request(url: URL, stallMs: number): Promise<IncomingMessage> {
-  const get = url.protocol === 'https:' ? getHttps : getHttp;
-  const headers = { accept: '*/*', 'accept-encoding': 'identity', 'user-agent': 'slipway' };
-  return new Promise((resolve, reject) => {
-    let response: IncomingMessage | undefined;
-    const outgoing = get(url, { headers, timeout: stallMs }, (incoming) => {
-      response = incoming;
-      resolve(incoming);
-    });
-    outgoing.on('error', reject);
-    outgoing.on('timeout', () => {
-      (response ?? outgoing).destroy(new Error(`no data arrived for ${formatDuration(stallMs)}`));
-    });
-  });
 }
 
 /** Some servers compress a file unasked. Others give an unchanged .tar.gz the same header. */

@@ -93,6 +93,15 @@ test('asks the proxy to forward an http URL, with the passwords of both', async 
   ]);
 });
 
+test.each([false, true])('passes a firewall that requires a User-Agent (proxy: %s)', async (usesProxy) => {
+  const body = archiveOf('1.0.0');
+  const listener: RequestListener = ({ url, headers }, response) => {
+    if (!headers['user-agent']?.startsWith('slipway/')) return response.writeHead(403).end();
+    return url?.endsWith('/b') ? response.end(body) : response.writeHead(302, { location: '/b' }).end();
+  };
+  expect(await install(body, listener, { usesProxy })).toMatchObject({ version: '1.0.0', tunnels: [] });
+});
+
 test('tunnels through a proxy that forwards nothing', async () => {
   const body = archiveOf('1.0.0');
   const listener: RequestListener = ({ url }, response) =>

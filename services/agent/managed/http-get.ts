@@ -1,7 +1,6 @@
 // Sends the GET request for an archive, directly or through the agent's proxy, and follows redirects.
 
-import { once } from 'node:events';
-import http, { type ClientRequest, type IncomingMessage } from 'node:http';
+import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import { connect, type Socket } from 'node:net';
 import tls from 'node:tls';
@@ -13,6 +12,7 @@ import {
 } from '../../../shared/agent/call-home/connect-proxy.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { readOrEmpty } from '../../../shared/files/text-file.js';
+import { type HttpRequest, sendRequest } from '../../../shared/http/request.js';
 import { parseHostPort } from '../../../shared/net/addresses.js';
 
 export interface GetOptions {
@@ -79,7 +79,7 @@ function statusError(
 /** Stock proxies allow CONNECT only to port 443, so an http URL is tunnelled only if the proxy does not forward it. */
 async function route(request: Request): Promise<IncomingMessage> {
   const { url, proxy } = request;
-  if (proxy === undefined) return await send(request, undefined);
+  if (proxy === undefined) return await send(request, connectionFor(url, undefined));
   if (url.protocol === 'https:') return await sendThroughTunnel(request, proxy);
   let response: IncomingMessage;
   try {
@@ -93,14 +93,12 @@ async function route(request: Request): Promise<IncomingMessage> {
 }
 
 function sendToProxy(request: Request, proxy: HttpProxy): Promise<IncomingMessage> {
-  const { url, headers, signal } = request;
-  const sent = http.get(url, {
+  const { url, headers } = request;
+  return send(request, {
     path: url.origin + url.pathname + url.search,
     headers: { ...headers, ...proxyHeaders(proxy), host: url.host },
     createConnection: () => connectTo(proxy),
-    signal,
   });
-  return responseOf(sent, request);
 }
 
 async function sendThroughTunnel(request: Request, proxy: HttpProxy): Promise<IncomingMessage> {
@@ -109,36 +107,23 @@ async function sendThroughTunnel(request: Request, proxy: HttpProxy): Promise<In
   const port = url.port || (url.protocol === 'https:' ? 443 : 80);
   const socket = connectTo(proxy);
   await connectThrough(socket, proxy, `${url.hostname}:${port}`, clock);
-  return await send(request, socket);
+  return await send(request, connectionFor(url, socket));
 }
 
 function connectTo({ address }: HttpProxy): Socket {
   return connect({ ...parseHostPort(address), ...slowLink });
 }
 
-function send(request: Request, tunnel: Socket | undefined): Promise<IncomingMessage> {
-  const { url, headers, signal } = request;
+function connectionFor(url: URL, tunnel: Socket | undefined): HttpRequest {
   if (url.protocol === 'https:') {
     const ca = [...tls.rootCertificates, ...systemCaFiles.map(readOrEmpty).filter(Boolean)];
-    const agent = new https.Agent({ ...slowLink, ca, socket: tunnel });
-    return responseOf(https.get(url, { headers, signal, agent }), request);
+    return { agent: new https.Agent({ ...slowLink, ca, socket: tunnel }) };
   }
-  const connection = tunnel ? { createConnection: () => tunnel } : { agent: new http.Agent(slowLink) };
-  return responseOf(http.get(url, { headers, signal, ...connection }), request);
+  return tunnel ? { createConnection: () => tunnel } : { agent: new http.Agent(slowLink) };
 }
 
-async function responseOf(
-  sent: ClientRequest,
-  { idleTimeoutMs = defaultIdleTimeoutMs }: Request,
-): Promise<IncomingMessage> {
-  let response: IncomingMessage | undefined;
-  const onStall = () =>
-    (response ?? sent).destroy(
-      new Error(`the transfer stalled: no data arrived for ${idleTimeoutMs / 1000} s`),
-    );
-  sent.on('socket', (socket) => socket.setTimeout(idleTimeoutMs, onStall));
-  // The listener stays, because the request also emits the errors of the body.
-  sent.on('error', () => {});
-  [response] = (await once(sent, 'response')) as [IncomingMessage];
-  return response;
+function send(request: Request, connection: HttpRequest): Promise<IncomingMessage> {
+  const { url, headers, signal, idleTimeoutMs: ms = defaultIdleTimeoutMs } = request;
+  const message = `the transfer stalled: no data arrived for ${ms / 1000} s`;
+  return sendRequest(url, { headers, signal, idleTimeout: { ms, message }, ...connection });
 }

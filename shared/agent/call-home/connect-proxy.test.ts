@@ -46,3 +46,18 @@ test.for([
     cause,
   );
 });
+
+test('sends a User-Agent to the proxy', async () => {
+  const agents: unknown[] = [];
+  const server = createServer().on('connect', ({ headers }, client) => {
+    agents.push(headers['user-agent']);
+    client.on('error', () => {}).end('HTTP/1.1 200 OK\r\n\r\n');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const socket = connect(port, '127.0.0.1');
+  onTestFinished(() => void socket.destroy());
+  await connectThrough(socket, parseProxyUrl(`http://127.0.0.1:${port}`), 'd:7410', systemClock);
+  expect(agents).toEqual([expect.stringMatching(/^slipway\/\d/)]);
+});

@@ -4,6 +4,7 @@ import { type IncomingHttpHeaders, request } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Clock } from '../../async/clock.js';
 import { messageOf } from '../../errors.js';
+import { withUserAgent } from '../../http/request.js';
 import { AddressError, parseHostPort } from '../../net/addresses.js';
 import { Secret } from '../../trust/secret.js';
 
@@ -56,7 +57,7 @@ export function connectThrough(
     const connect = request({
       method: 'CONNECT',
       path: target,
-      headers: { host: target, ...proxyHeaders(proxy) },
+      headers: withUserAgent({ host: target, ...proxyHeaders(proxy) }),
       createConnection: () => socket,
     });
     const fail = (why: string) => {

@@ -1,12 +1,10 @@
 // Sends requests to the PKI secrets engine of Vault or OpenBao.
 
 import type { X509Certificate } from 'node:crypto';
-import http, { type IncomingMessage } from 'node:http';
-import https from 'node:https';
 import { z } from 'zod';
-import { formatDuration } from '../../../../shared/config/durations.js';
-import { errorCode, ignoreErrors, messageOf } from '../../../../shared/errors.js';
+import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
+import { requestWithin } from '../../../../shared/http/request.js';
 import { clip } from '../../../../shared/text.js';
 import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
 import type { VaultSettings } from '../../model/certificate-settings.js';
@@ -97,29 +95,22 @@ export class VaultClient {
     const { url: base = '', mount, namespace, timeout } = this.#settings;
     const url = new URL([base, 'v1', mount, path].map((part) => part.replace(/\/+$/, '')).join('/'));
     const ca = await this.readServerCa();
-    const signal = AbortSignal.timeout(timeout);
     const headers = {
       'content-type': 'application/json',
       'x-vault-request': 'true',
       ...(token && { 'x-vault-token': token }),
       ...(namespace && { 'x-vault-namespace': namespace }),
     };
+    const request = { headers, ca, body: body && JSON.stringify(body) };
     try {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        (url.protocol === 'https:' ? https : http)
-          .request(url, { method: body ? 'POST' : 'GET', headers, signal, agent: false, ca }, resolve)
-          .on('error', reject)
-          // A response with the status 101 emits neither a response nor an error.
-          .on('close', () => reject(new Error('the connection was closed')))
-          .end(body && JSON.stringify(body));
-      });
-      return { status: response.statusCode ?? 0, text: await readTextStream(response, maxReplyBytes) };
+      return await requestWithin(timeout, url, request, async (response) => ({
+        status: response.statusCode ?? 0,
+        text: await readTextStream(response, maxReplyBytes),
+      }));
     } catch (cause) {
-      const hint = /SELF_SIGNED|^UNABLE_TO_/.test(errorCode(cause) ?? '') ? '; set ca_file' : '';
-      const why = signal.aborted
-        ? `timed out after ${formatDuration(timeout)}`
-        : messageOf(cause) || errorCode(cause);
-      throw new SignerError('UNAVAILABLE', `no usable reply from ${url.origin}: ${why}${hint}`, { cause });
+      throw new SignerError('UNAVAILABLE', `no usable reply from ${url.origin}: ${messageOf(cause)}`, {
+        cause,
+      });
     }
   }
 }

@@ -1,13 +1,11 @@
 // Loads an issuer's public keys from a file, from a URL, or through OpenID Connect discovery.
 
 import { createPublicKey } from 'node:crypto';
-import http, { type IncomingMessage } from 'node:http';
-import https from 'node:https';
 import { createLocalJWKSet, type JWTVerifyGetKey } from 'jose';
 import { z } from 'zod';
-import { formatDuration } from '../../../../shared/config/durations.js';
-import { errorCode, ignoreErrors, messageOf } from '../../../../shared/errors.js';
+import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
+import { requestWithin } from '../../../../shared/http/request.js';
 import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
 import { parseJson, toPlain } from '../../configuration/helper/json.js';
 import { isSafeKeysUrl, type JoinRuleSettings } from '../../model/join.js';
@@ -72,23 +70,11 @@ async function discoverKeysUrl(issuer: string, ca: string | undefined): Promise<
   return new URL(document.jwks_uri).href;
 }
 
-/** The global `fetch` cannot use a private CA. Redirects are not followed. */
-async function download(url: string, ca: string | undefined): Promise<string> {
-  const signal = AbortSignal.timeout(requestTimeoutMs);
-  const client = new URL(url).protocol === 'https:' ? https : http;
-  try {
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const request = client.get(url, { signal, agent: false, ca }, resolve);
-      request.on('error', reject).on('close', () => reject(new Error('the connection was closed')));
-    });
-    if (response.statusCode === 200) return await readTextStream(response, maxDocumentBytes);
-    response.destroy();
-    throw new Error(`HTTP ${response.statusCode}`);
-  } catch (cause) {
-    const hint = /SELF_SIGNED|^UNABLE_TO_/.test(errorCode(cause) ?? '') ? '; set ca_file' : '';
-    const why = signal.aborted
-      ? `timed out after ${formatDuration(requestTimeoutMs)}`
-      : messageOf(cause) || errorCode(cause);
-    throw new Error(`cannot fetch ${url}: ${why}${hint}`, { cause });
-  }
+function download(url: string, ca: string | undefined): Promise<string> {
+  return requestWithin(requestTimeoutMs, new URL(url), { ca }, async (response) => {
+    if (response.statusCode !== 200) throw new Error(`HTTP ${response.statusCode}`);
+    return await readTextStream(response, maxDocumentBytes);
+  }).catch((cause: unknown) => {
+    throw new Error(`cannot fetch ${url}: ${messageOf(cause)}`, { cause });
+  });
 }

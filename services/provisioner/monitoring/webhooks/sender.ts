@@ -6,7 +6,7 @@ import type { LookupFunction } from 'node:net';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { errorCode } from '../../../../shared/errors.js';
-import { productVersion } from '../../../../shared/telemetry/version.js';
+import { sendRequest } from '../../../../shared/http/request.js';
 import type { WebhookSettings } from '../../model/webhook.js';
 import { type CloudEvent, type Payload, toPayload } from './cloud-events.js';
 import { excerptOf } from './excerpt.js';
@@ -51,15 +51,14 @@ export class HttpSender implements Sender {
   readonly #settings: WebhookSettings;
   readonly #clock: Clock;
   readonly #url: URL;
-  readonly #transport: typeof http | typeof https;
   readonly #agent: http.Agent;
 
   constructor(settings: WebhookSettings, clock: Clock, lookup: LookupFunction) {
     this.#settings = settings;
     this.#clock = clock;
     this.#url = new URL(settings.url.reveal());
-    this.#transport = this.#url.protocol === 'https:' ? https : http;
-    this.#agent = new this.#transport.Agent({ keepAlive: true, timeout: idleMs, lookup });
+    const { Agent } = this.#url.protocol === 'https:' ? https : http;
+    this.#agent = new Agent({ keepAlive: true, timeout: idleMs, lookup });
   }
 
   async send(events: readonly [CloudEvent, ...CloudEvent[]], signal: AbortSignal): Promise<SendResult> {
@@ -99,18 +98,10 @@ export class HttpSender implements Sender {
     const headers = {
       'content-type': contentType,
       'content-length': body.length,
-      'user-agent': `slipway/${productVersion()}`,
       ...configured,
       ...(keys.length > 0 && signatureHeaders(keys, id, body, this.#clock.now())),
     };
-    return new Promise<IncomingMessage>((resolve, reject) => {
-      this.#transport
-        .request(this.#url, { method: 'POST', headers, agent: this.#agent, signal }, resolve)
-        .on('error', reject)
-        // A response with the status 101 emits neither a response nor an error.
-        .on('close', () => reject(Object.assign(new Error('closed'), { code: 'ECONNRESET' })))
-        .end(body);
-    });
+    return sendRequest(this.#url, { headers, body, agent: this.#agent, signal });
   }
 
   #resultOf({ statusCode: status = 0, headers }: IncomingMessage, excerpt: () => string): SendResult {
