@@ -4,7 +4,13 @@ import { backUpAndRestore } from '../support/e2e/backup-scenario.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 
 const postgres = sharedPostgres();
-const createDatabase = async () => (await postgres().createDatabase()).url;
+
+/** The publication makes PostgreSQL refuse changes to a table without a replica identity. */
+async function createDatabase(): Promise<string> {
+  const { name, url } = await postgres().createDatabase();
+  await postgres().sql(name, 'create publication everything for all tables');
+  return url;
+}
 
 describeBackups(createDatabase);
 

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { chownSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { DatabaseError } from '../../services/provisioner/store/postgres/database.js';
 import { compatibleVersion, migrations } from '../../services/provisioner/store/postgres/migrations.js';
 import { openDatabase } from '../../services/provisioner/store/postgres/open-database.js';
@@ -129,4 +129,80 @@ test('fails while the server is down, and reconnects when it is back', async () 
   await expect(openTestDatabase(url)).rejects.toMatchObject({ reason: 'CANNOT_START' });
   await postgres().start();
   expect(await db.query('select 1::bigint as one')).toEqual([{ one: 1 }]);
+});
+
+describe('a database that publishes all its tables', () => {
+  const publish = 'create publication everything for all tables';
+  const versionTable = 'slipway_default.schema_version';
+
+  beforeAll(async () => {
+    await postgres().sql('postgres', 'alter system set wal_level = logical');
+    await postgres().stop();
+    await postgres().start();
+  });
+
+  /** Returns the schema's version after a start. */
+  async function start(url: string, excludeReleased: boolean): Promise<number | undefined> {
+    const db = await openDatabase(new Secret(url), 'default', { excludeReleased });
+    onTestFinished(() => db.close());
+    const [row] = await db.query<{ version: number }>(`select version from ${versionTable}`);
+    return row?.version;
+  }
+
+  async function tablesWithoutIdentity(database: string): Promise<string[]> {
+    const rows = await postgres().sql<{ relname: string }>(
+      database,
+      `select relname from pg_class where relnamespace = 'slipway_default'::regnamespace and relkind = 'r'
+         and relreplident <> 'f' and pg_get_replica_identity_index(oid) is null`,
+    );
+    return rows.map(({ relname }) => relname);
+  }
+
+  /** Creates the schema as releases up to 0.5.0 do. */
+  async function releasedSchema() {
+    const { name, url } = await postgres().createDatabase();
+    const db = await openTestDatabase(url);
+    await db.query(`alter table ${versionTable} replica identity default`);
+    return { name, url, db };
+  }
+
+  test('gets a schema in which every table has a replica identity', async () => {
+    const { name, url } = await postgres().createDatabase();
+    await postgres().sql(name, publish);
+    expect(await start(url, true)).toBe(migrations.length);
+    expect(await tablesWithoutIdentity(name)).toEqual([]);
+  });
+
+  test('has its existing schema migrated', async () => {
+    const { name, url } = await releasedSchema();
+    await postgres().sql(name, publish);
+    expect(await start(url, true)).toBe(migrations.length);
+  });
+
+  test('can get its publication after an upgrade, which keeps the schema version', async () => {
+    const { name, url } = await releasedSchema();
+    expect(await start(url, false)).toBe(compatibleVersion);
+    expect(await tablesWithoutIdentity(name)).toEqual([]);
+  });
+
+  test('lets a member start while a dump locks the tables', async () => {
+    const { name, url, db } = await releasedSchema();
+    const dump = await db.separatePool({ connections: 1, timeoutMs: 120_000 });
+    onTestFinished(() => dump.close());
+    await dump.transaction(async (transaction) => {
+      await transaction.query(`lock table ${versionTable} in access share mode`);
+      expect(await start(url, true)).toBe(migrations.length);
+      await postgres().sql(name, publish);
+      expect(await start(url, true)).toBe(migrations.length);
+    });
+    expect(await tablesWithoutIdentity(name)).toEqual(['schema_version']);
+  });
+
+  test('lets a member start whose role does not own the tables', async () => {
+    const { name, url } = await releasedSchema();
+    await postgres().sql(name, `alter table ${versionTable} owner to postgres`);
+    await postgres().sql(name, `grant all on ${versionTable} to slipway`);
+    await postgres().sql(name, publish);
+    expect(await start(url, false)).toBe(compatibleVersion);
+  });
 });

@@ -32,6 +32,7 @@ function runImport(url: string, dataDir: string, site = 'lab') {
 
 it('imports a data_dir of release 0.1.0, and a subscriber resumes without a gap', async () => {
   const { name, url } = await postgres().createDatabase();
+  await postgres().sql(name, 'create publication everything for all tables');
   const dataDir = releasedDataDir();
   const { out, code } = await runImport(url, dataDir);
   expect([code, JSON.parse(out)]).toMatchObject([0, { log_id: releasedLogId, events: 10, paused: true }]);

@@ -96,10 +96,36 @@ export async function migrate(transaction: Queryable, options: SchemaOptions): P
   }
   const target = excludeReleased ? steps.length : compatibleVersion;
   await transaction.query(`set local search_path = ${schema}`);
+  await addReplicaIdentity(transaction, version < target);
   for (const statement of steps.slice(version, target).flat()) await transaction.query(statement);
   if (version < target) await transaction.query('update schema_version set version = $1', [target]);
   await createKeyedTables(transaction);
   await createRecordSideTables(transaction);
+}
+
+/**
+ * Gives schema_version, the only table without a primary key, the replica identity that PostgreSQL requires for an update
+ * of a published table. This belongs to no migration, so that releases without it can share the schema.
+ *
+ * ALTER TABLE conflicts with a running dump, and needs the table's owner. Either obstacle postpones the change to a later
+ * start, unless an update depends on it now.
+ */
+async function addReplicaIdentity(transaction: Queryable, willUpdate: boolean): Promise<void> {
+  const [lacking] = await transaction.query<{ published: boolean }>(
+    `select exists (select from pg_publication_tables join pg_publication using (pubname)
+                    where schemaname = $1 and tablename = 'schema_version' and pubupdate) as published
+     from pg_class where oid = 'schema_version'::regclass and relreplident = 'd'
+       and not exists (select from pg_index where indrelid = pg_class.oid and indisprimary)`,
+    [transaction.schema],
+  );
+  if (lacking === undefined) return;
+  const alter = 'alter table schema_version replica identity full';
+  const alterIfPossible = `do $$ begin
+      lock table schema_version nowait;
+      ${alter};
+    exception when lock_not_available or insufficient_privilege then null;
+    end $$`;
+  await transaction.query(willUpdate && lacking.published ? alter : alterIfPossible);
 }
 
 /** Creates only what is missing, because IF NOT EXISTS needs the CREATE privilege even if the object exists. */
