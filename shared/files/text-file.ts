@@ -143,5 +143,8 @@ export function decodeText(bytes: Uint8Array, options: TextOptions = {}): string
     throw new TextFileError('is not valid UTF-8 or UTF-16; save it as UTF-8');
   // Concatenating files, as for a CA bundle, leaves their byte order marks at the start of lines.
   const text = decoded.replaceAll(/^\ufeff+/gm, '');
-  return text.includes('\n') ? text : text.replaceAll('\r', '\n');
+  if (text.includes('\n') || !text.includes('\r')) return text;
+  // The lines end with CR. `replaceAll` exhausts the heap on millions of them.
+  const withLineFeeds = Buffer.from(text).map((byte) => (byte === 0x0d ? 0x0a : byte));
+  return new TextDecoder().decode(withLineFeeds);
 }

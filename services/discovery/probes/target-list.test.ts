@@ -96,3 +96,14 @@ test.each(['a', '1', ':', 'a.', '[', '1:', 'a-', 'ansible_', '"'])(
     expect(() => parseTargetList(`${unit.repeat(200_000)}!`)).toThrow(TargetListError);
   },
 );
+
+test('reads a table whose rows end in any number of empty cells', () => {
+  const padding = ','.repeat(50_000);
+  const text = `host,port${padding}\nn1,7431${padding}\nn2\n`;
+  expect(parseTargetList(text)).toEqual({ targets: ['n1:7431', 'n2:7430'], warnings: [] });
+});
+
+test('reads only the first 20,000 columns', () => {
+  const padding = ','.repeat(20_000);
+  expect(parseTargetList(`host${padding}port\nn1${padding}7431\n`).targets).toEqual(['n1:7430']);
+});

@@ -28,6 +28,8 @@ interface Row {
 const maxWarnings = 20;
 /** A wrong file, such as a log, is rejected early. */
 const maxLeadingInvalidRows = 1000;
+/** Bounds the memory for a broken export: further separators do not split a row. No spreadsheet is this wide. */
+const maxColumns = 20_000;
 const sshPort = ':22';
 
 /** @throws TargetListError if the text is an Ansible inventory, or has entries of which none is usable */
@@ -89,8 +91,13 @@ function addressesOf(values: readonly string[]): Row['result'] {
   if (values.length === 1) return addressOf(first, '');
   if (values.length === 2 && /^\d+$/.test(second)) return addressOf(first, second);
   // Without ports, a second value could be an alias or a description instead of another host.
-  const addresses = values.map((value) => tryNormaliseAddress(value));
-  if (addresses.every((address) => typeof address === 'string')) return addresses;
+  const addresses: string[] = [];
+  for (const value of values) {
+    const address = tryNormaliseAddress(value);
+    if (typeof address !== 'string') break;
+    addresses.push(address);
+  }
+  if (addresses.length === values.length) return addresses;
   const shown = JSON.stringify(clip(values.join(' '), 100));
   return new AddressError(
     `${shown} has several values: write one host or host:port per line, or add a CSV header such as "host,port"`,
@@ -145,7 +152,7 @@ function findHeader(lines: readonly string[]): Header | undefined {
     // A line with an address is data, so no header can follow it.
     if (/[\w\]]:\d+\W*$|\d\.\d+\.\d+\.\d/.test(line.slice(0, 1000))) break;
     const delimiter = /[,;\t|]/.exec(line)?.[0] ?? ',';
-    const names = line.split(delimiter).map(columnName);
+    const names = line.split(delimiter, maxColumns).map(columnName);
     const columnsOf = (known: readonly string[]) =>
       known.map((name) => names.indexOf(name)).filter((column) => column !== -1);
     const hosts = columnsOf(hostColumns);
@@ -159,8 +166,16 @@ function findHeader(lines: readonly string[]): Header | undefined {
   return headers[0];
 }
 
-function* tableRows(lines: readonly string[], { index, delimiter, hosts, port }: Header): Generator<Row> {
-  const rows: { readonly line: number; readonly cells: readonly string[] }[] = [];
+/** The cells of a row that make up its target. */
+interface TargetCells {
+  readonly host: string | undefined;
+  readonly port: string;
+}
+
+function* tableRows(lines: readonly string[], header: Header): Generator<Row> {
+  const { index, delimiter } = header;
+  const headerText = lines[index]?.replaceAll('"', '').trimEnd() ?? '';
+  const rows: (TargetCells & { readonly line: number })[] = [];
   try {
     parseCsv(
       lines
@@ -171,11 +186,13 @@ function* tableRows(lines: readonly string[], { index, delimiter, hosts, port }:
         delimiter,
         comment: '#',
         comment_no_infix: true,
+        ignore_last_delimiters: maxColumns + 1,
         relax_column_count: true,
         relax_quotes: true,
         skip_empty_lines: true,
         on_record: (cells, { lines: line }) => {
-          rows.push({ line: index + 1 + line, cells });
+          const target = targetCells(cells, header, headerText);
+          if (target !== undefined) rows.push({ line: index + 1 + line, ...target });
           return undefined;
         },
       },
@@ -185,20 +202,22 @@ function* tableRows(lines: readonly string[], { index, delimiter, hosts, port }:
       cause,
     });
   }
-  for (const { line, cells } of rows) {
-    const cell = (column: number) => withoutComment(cells[column] ?? '').replace(/^["'](.*)["']$/, '$1');
-    if (cells.every((_, column) => cell(column) === '')) continue;
-    const host = hosts.map(cell).find((value) => !placeholder.test(value));
-    // Concatenated exports repeat the header.
-    if (
-      hostColumns.includes(columnName(host ?? '')) &&
-      cells.join(delimiter) === lines[index]?.replaceAll('"', '').trimEnd()
-    )
-      continue;
-    const result =
-      host === undefined
-        ? new AddressError('the row has no host')
-        : addressOf(host, cell(port).replace(/\.0$/, ''));
+  for (const { line, host, port } of rows) {
+    const result = host === undefined ? new AddressError('the row has no host') : addressOf(host, port);
     yield { line, result };
   }
+}
+
+/** Returns undefined for a row that is skipped. */
+function targetCells(
+  cells: readonly string[],
+  { delimiter, hosts, port }: Header,
+  headerText: string,
+): TargetCells | undefined {
+  const cell = (column: number) => withoutComment(cells[column] ?? '').replace(/^["'](.*)["']$/, '$1');
+  if (cells.every((_, column) => cell(column) === '')) return undefined;
+  const host = hosts.map(cell).find((value) => !placeholder.test(value));
+  // Concatenated exports repeat the header.
+  if (hostColumns.includes(columnName(host ?? '')) && cells.join(delimiter) === headerText) return undefined;
+  return { host, port: cell(port).replace(/\.0$/, '') };
 }

@@ -71,6 +71,30 @@ test.each<[string | Buffer, string]>([
   await expect(read(content)).rejects.toThrow(message);
 });
 
+test.each([',', ';', '\t', '|'])('rejects a long row of empty cells between "%s"', async (delimiter) => {
+  const content = `${separatedBy(delimiter)}n3${delimiter.repeat(1_200_000)}`;
+  await expect(read(content)).rejects.toThrow('nodes.csv, line 5: the row is longer than 1048576 characters');
+});
+
+test.each(['\r', '\r\n', '\r\r\n'])('counts %j as one line end', async (end) => {
+  const content = clean.replaceAll('\n', end);
+  expect(await read(`${content},9,spare\n`)).toEqual({
+    rows,
+    warnings: [expect.stringContaining('line 5:')],
+  });
+});
+
+test('rejects a long header of empty cells', async () => {
+  await expect(read(`identity${',""'.repeat(400_000)}`)).rejects.toThrow('line 1: the row is longer than');
+});
+
+test('reads rows that are as wide as a spreadsheet, and does not store their empty cells', async () => {
+  const content = Buffer.from(clean.replaceAll(/\n(?!b)/g, `${','.repeat(16_384)}\n`));
+  expect(await read(content)).toEqual({ rows, warnings: [] });
+  const table = await parseDataTable('nodes.csv', content, () => {});
+  expect([...table.rows.values()].map(({ cells }) => cells.length)).toEqual([3, 2]);
+});
+
 test('warns about a control character in a cell', async () => {
   expect((await read(`${clean}n3,1,a\0\n`)).warnings).toEqual([expect.stringContaining('line 5: a cell')]);
 });

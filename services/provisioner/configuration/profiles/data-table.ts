@@ -4,7 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate } from 'node:timers/promises';
-import { CsvError, parse } from 'csv-parse';
+import { CsvError, type Parser, parse } from 'csv-parse';
 import { suggestion } from '../../../../shared/config/nearest.js';
 import { decodeText } from '../../../../shared/files/text-file.js';
 import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
@@ -23,6 +23,7 @@ export interface DataTable {
   readonly columns: readonly string[];
   /** The cells of these columns are in the form that `normalizeCell` returns. */
   readonly types: ReadonlyMap<string, ColumnType>;
+  /** `cells` omits the empty cells at the end, of which a spreadsheet can save thousands in each row. */
   readonly rows: ReadonlyMap<Identity, { readonly line: number; readonly cells: readonly string[] }>;
 }
 
@@ -51,7 +52,7 @@ export async function parseDataTable(
   warn: (warning: string) => void,
   types: DataTable['types'] = new Map(),
 ): Promise<DataTable> {
-  const text = decode(name, bytes, warn).replaceAll(/\r+\n?/g, '\n');
+  const text = withUnixLineEnds(decode(name, bytes, warn));
   const { offset, linesAbove, delimiter } = findHeader(name, text);
   if (hasTooManyRows(text.slice(offset), delimiter)) throw new ProfileError(`${name}: ${tooManyRows}`);
   const builder = new TableBuilder({ name, types, delimiter }, linesAbove + 1, warn);
@@ -65,7 +66,7 @@ export async function parseDataTable(
   });
   try {
     await pipeline(
-      chunksOf(Buffer.from(text.slice(offset))),
+      chunksOf(Buffer.from(text.slice(offset)), parser),
       parser,
       async (records: AsyncIterable<string[]>) => {
         for await (const cells of records) builder.add(cells);
@@ -91,15 +92,29 @@ function hasTooManyRows(text: string, delimiter: string): boolean {
   if (text.length < 2 * maxRows || text.includes('"')) return false;
   const [header = '', ...lines] = text.split('\n', 2 * maxRows);
   if (lines.length <= maxRows) return false;
-  const index = header.split(delimiter).map(columnName).indexOf('identity');
+  const index = header.split(delimiter, maxColumns).map(columnName).indexOf('identity');
   return lines.filter((line) => /^\w/.test(line.split(delimiter, index + 1)[index] ?? '')).length > maxRows;
 }
 
-async function* chunksOf(bytes: Buffer): AsyncGenerator<Buffer> {
+/**
+ * Yields the parser's input, and stops within two chunks of the limit on a row. The parser's own limit ignores separators,
+ * so it would collect any number of empty cells.
+ */
+async function* chunksOf(bytes: Buffer, parser: Parser): AsyncGenerator<Buffer> {
+  let rowCharacters = 0;
   for (let start = 0; start < bytes.length; start += chunkBytes) {
-    yield bytes.subarray(start, start + chunkBytes);
+    const chunk = bytes.subarray(start, start + chunkBytes);
+    const recordsBefore = parser.info.records;
+    yield chunk;
     await setImmediate();
+    if (parser.info.records > recordsBefore) rowCharacters = 0;
+    else rowCharacters += chunk.toString().length;
+    if (rowCharacters > maxRowCharacters) throw new CsvError('CSV_MAX_RECORD_SIZE', 'the row is too long');
   }
+}
+
+function withoutTrailingEmpty(cells: readonly string[]): string[] {
+  return cells.slice(0, cells.findLastIndex((cell) => cell !== '') + 1);
 }
 
 function decode(name: string, bytes: Buffer, warn: (warning: string) => void): string {
@@ -114,6 +129,23 @@ function decode(name: string, bytes: Buffer, warn: (warning: string) => void): s
   warn(`${name} is not UTF-8, and is read as Windows-1252`);
   // Without `stream`, some Node.js releases decode this as Latin-1.
   return new TextDecoder('windows-1252').decode(bytes, { stream: true });
+}
+
+/** Replaces each run of CRs, and an LF after it, with one LF. `replaceAll` exhausts the heap on millions of matches. */
+function withUnixLineEnds(text: string): string {
+  if (!text.includes('\r')) return text;
+  const cr = 0x0d;
+  const lf = 0x0a;
+  const bytes = Buffer.from(text);
+  let length = 0;
+  let previous = 0;
+  for (let at = 0; at < bytes.length; at++) {
+    const byte = bytes[at] ?? 0;
+    const continuesLineEnd = previous === cr && (byte === cr || byte === lf);
+    if (!continuesLineEnd) bytes[length++] = byte === cr ? lf : byte;
+    previous = byte;
+  }
+  return bytes.toString('utf8', 0, length);
 }
 
 function findHeader(name: string, text: string): { offset: number; linesAbove: number; delimiter: string } {
@@ -169,15 +201,16 @@ class TableBuilder {
 
   add(parsed: readonly string[]): void {
     // The parser keeps the quotes of a cell that has spaces before the next separator.
-    const record = parsed.map((cell) => (cell.endsWith(' ') ? cell.replace(/^"(.*)" +$/s, '$1') : cell));
+    const record = withoutTrailingEmpty(parsed).map((cell) =>
+      cell.endsWith(' ') ? cell.replace(/^"(.*)" +$/s, '$1') : cell,
+    );
     const multiline = record.filter((cell) => cell.includes('\n'));
     // The parser keeps the opening quote of a cell that ends at a later row's quote.
     if (multiline.some((cell) => cell.startsWith('"'))) throw this.error(unclosedQuote);
     // Exports for Excel write ="007" to protect leading zeros.
-    const cells = record.map((cell) => cell.trim().replace(/^="([^"]*)"$/, '$1'));
-    const length = cells.findLastIndex((cell) => cell !== '') + 1;
-    if (this.columns.length === 0) this.#addHeader(cells.slice(0, length).map(columnName));
-    else if (length > 0) this.#addRow(cells, length);
+    const cells = withoutTrailingEmpty(record.map((cell) => cell.trim().replace(/^="([^"]*)"$/, '$1')));
+    if (this.columns.length === 0) this.#addHeader(cells.map(columnName));
+    else if (cells.length > 0) this.#addRow(cells, parsed.length);
     this.#line += multiline.join('').split('\n').length;
   }
 
@@ -189,8 +222,8 @@ class TableBuilder {
     this.columns = columns;
   }
 
-  /** @param length the number of cells without the empty ones at the end */
-  #addRow(cells: string[], length: number): void {
+  /** @param width the number of cells including the empty ones at the end */
+  #addRow(cells: string[], width: number): void {
     const { columns } = this;
     const index = columns.indexOf('identity');
     const typed = cells[index] ?? '';
@@ -199,25 +232,27 @@ class TableBuilder {
     // Concatenated exports repeat the header.
     if (identity === 'identity' && columns.every((column, at) => column === columnName(cells[at] ?? '')))
       return;
-    const counts = `the row has ${cells.length} cells and the header has ${columns.length}`;
-    if (length > columns.length) throw this.error(`${counts}; quote a cell that contains the separator`);
+    const counts = `the row has ${width} cells and the header has ${columns.length}`;
+    if (cells.length > columns.length)
+      throw this.error(`${counts}; quote a cell that contains the separator`);
     if (typed === '') {
       this.#warning('the row has no identity, and is ignored');
       return;
     }
     if (identity === undefined)
       throw this.error(
-        `the cell in the column identity is not a valid identity${cells.length < columns.length ? `; ${counts}, so check its separator` : ''}`,
+        `the cell in the column identity is not a valid identity${width < columns.length ? `; ${counts}, so check its separator` : ''}`,
       );
     if (cells[0]?.startsWith('#'))
       this.#warning('the row starts with "#", but is used, because it has a valid identity');
-    if (cells.length < columns.length) this.#warning(`${counts}; the last cells are taken as empty`);
+    if (width < columns.length) this.#warning(`${counts}; the last cells are taken as empty`);
     if (cells.some((cell) => /[^\P{Cc}\t\n]/u.test(cell)))
       this.#warning('a cell contains a control character');
     cells[index] = identity;
     if (this.types.size > 0) this.#normalize(cells);
     const earlier = this.rows.get(identity);
-    if (earlier === undefined) this.rows.set(identity, { line: this.#line, cells });
+    if (earlier === undefined)
+      this.rows.set(identity, { line: this.#line, cells: withoutTrailingEmpty(cells) });
     else if (columns.some((column, at) => column !== '' && (earlier.cells[at] ?? '') !== (cells[at] ?? '')))
       throw this.error(`${identity} already has a different row on line ${earlier.line}`);
     if (this.rows.size > maxRows) throw this.error(tooManyRows);
