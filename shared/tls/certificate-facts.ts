@@ -1,11 +1,6 @@
 // Extracts the validity period, subject alternative names and extended key usages from a certificate.
 
-import type { X509Certificate as OpenSslCertificate } from 'node:crypto';
-import {
-  ExtendedKeyUsageExtension,
-  SubjectAlternativeNameExtension,
-  X509Certificate,
-} from '../trust/x509.js';
+import { X509Certificate } from 'node:crypto';
 import type { AlternativeName } from './roles.js';
 
 export type Usage = 'serverAuth' | 'clientAuth';
@@ -26,42 +21,32 @@ const usageOf: Readonly<Record<string, Usage>> = {
 };
 
 /**
- * Parses a certificate.
+ * Parses a certificate with OpenSSL, because the X.509 library takes longer to load than most commands take to run.
+ * A malformed extension counts as absent. TLS verification rejects such a certificate.
  *
- * @param certificate DER or PEM
+ * @param certificate DER, PEM or a parsed certificate
  * @throws Error if the certificate is malformed
  */
-export function readCertificate(certificate: Buffer | string): CertificateFacts {
-  const parsed = new X509Certificate(certificate);
-  const alternative = parsed.getExtension(SubjectAlternativeNameExtension);
-  const extended = parsed.getExtension(ExtendedKeyUsageExtension);
+export function readCertificate(certificate: Buffer | string | X509Certificate): CertificateFacts {
+  const parsed = certificate instanceof X509Certificate ? certificate : new X509Certificate(certificate);
+  const notBefore = Date.parse(parsed.validFrom);
+  const notAfter = Date.parse(parsed.validTo);
+  if (Number.isNaN(notBefore) || Number.isNaN(notAfter)) {
+    throw new Error('the certificate has a malformed validity period');
+  }
   return {
-    notBefore: parsed.notBefore.getTime(),
-    notAfter: parsed.notAfter.getTime(),
-    names: (alternative?.names.items ?? []).flatMap(({ type, value }): AlternativeName[] => {
-      if (type === 'url') return [{ kind: 'URI', value }];
-      return type === 'dns' ? [{ kind: 'DNS', value }] : [];
-    }),
-    usages: new Set((extended?.usages ?? []).flatMap((id) => usageOf[String(id)] ?? [])),
+    notBefore,
+    notAfter,
+    // Node.js escapes every comma inside a name, so no name can pass for two.
+    names: (parsed.subjectAltName ?? '').split(', ').flatMap((entry) => parseName(entry) ?? []),
+    // Despite its name, `keyUsage` has the extended key usages.
+    usages: new Set((parsed.keyUsage ?? []).flatMap((id) => usageOf[id] ?? [])),
   };
 }
 
-/** Node.js quotes a name that contains a comma, so no entry of this form can be part of another. */
-const plainName = /^(?:DNS:[\w.*-]+|IP Address:[\dA-F.:]+)$/;
-
-/**
- * Like {@link readCertificate}, without the dates. Avoids its slow parser if OpenSSL has found usages, and only DNS names
- * and IP addresses.
- */
-export function readAccessFacts(certificate: OpenSslCertificate): Pick<CertificateFacts, 'names' | 'usages'> {
-  // Despite its name, `keyUsage` has the extended key usages.
-  const { subjectAltName, keyUsage, raw } = certificate;
-  const entries = subjectAltName?.split(', ');
-  if (!keyUsage || !entries?.every((entry) => plainName.test(entry))) return readCertificate(raw);
-  return {
-    names: entries.flatMap((entry): AlternativeName[] =>
-      entry.startsWith('DNS:') ? [{ kind: 'DNS', value: entry.slice(4) }] : [],
-    ),
-    usages: new Set(keyUsage.flatMap((id) => usageOf[id] ?? [])),
-  };
+/** Parses an entry of `subjectAltName`, whose value is a JSON string if it has special characters. */
+function parseName(entry: string): AlternativeName | undefined {
+  const [, kind, text = ''] = /^(URI|DNS):(.*)$/s.exec(entry) ?? [];
+  if (kind !== 'URI' && kind !== 'DNS') return undefined;
+  return { kind, value: text.startsWith('"') ? JSON.parse(text) : text };
 }

@@ -126,7 +126,7 @@ function readAuthorities(text: string): X509Certificate[] {
 }
 
 function checkLeaf(leaf: X509Certificate, now: number, usages: readonly Usage[]): void {
-  const facts = readCertificate(leaf.raw);
+  const facts = readCertificate(leaf);
   checkDates(leaf, now, 'the certificate');
   if (facts.usages.size === 0) return;
   for (const usage of usages) {
@@ -141,7 +141,7 @@ function checkDates(certificate: X509Certificate, now: number, description: stri
 
 /** Returns undefined if the certificate is valid at `now`. */
 function validityProblem(certificate: X509Certificate, now: number): string | undefined {
-  const { notBefore, notAfter } = readCertificate(certificate.raw);
+  const { notBefore, notAfter } = readCertificate(certificate);
   const advice = certificate.issuer?.startsWith('CN=Slipway ')
     ? `; on the site's host, run "slipway certs renew", or "slipway operator add" for a colleague`
     : '';
@@ -179,7 +179,7 @@ function materialOf(
   now: number,
 ): TlsMaterial {
   const renewals = available.filter((each) => each.ca && hasKeyOf(each, chain));
-  const { notBefore, notAfter } = readCertificate(leaf.raw);
+  const { notBefore, notAfter } = readCertificate(leaf);
   // Peers switch to these copies when the current ones expire, without a reload here.
   const future = renewals.filter(({ validFrom }) => Date.parse(validFrom) > now);
   const sent = [...chain, ...future].filter(

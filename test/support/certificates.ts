@@ -5,6 +5,7 @@ import {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
   ExtendedKeyUsageExtension,
+  type Extension,
   SubjectAlternativeNameExtension,
   SubjectKeyIdentifierExtension,
   X509Certificate,
@@ -28,6 +29,8 @@ export interface TestCertificateOptions {
   readonly usages?: readonly ('serverAuth' | 'clientAuth')[];
   /** Whether to include subject and authority key identifiers. Default true. */
   readonly keyIds?: boolean;
+  /** Further extensions. */
+  readonly extensions?: readonly Extension[];
   readonly notBefore?: Date;
   readonly notAfter?: Date;
 }
@@ -95,6 +98,7 @@ export async function makeCertificate(options: TestCertificateOptions = {}): Pro
       ...(options.usages
         ? [new ExtendedKeyUsageExtension(options.usages.map((usage) => usageIds[usage]))]
         : []),
+      ...(options.extensions ?? []),
     ],
   });
   const pkcs8 = await webcrypto.subtle.exportKey('pkcs8', keys.privateKey);

@@ -13,7 +13,7 @@ import {
   pemCertificates,
   tryParseCertificate,
 } from '../../../../shared/tls/certificate-chain.js';
-import { type CertificateFacts, readAccessFacts } from '../../../../shared/tls/certificate-facts.js';
+import { readCertificate } from '../../../../shared/tls/certificate-facts.js';
 import { compileRoles, type RolePatterns, type RolesOf } from '../../../../shared/tls/roles.js';
 import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
 import type { HelperReply } from '../../model/helper.js';
@@ -102,7 +102,7 @@ function findViolation(
 
 /** Describes what the certificate could do if the site's CA issued it. Dates are ignored. */
 function powerOf(certificate: X509Certificate, { rolesOf, serviceHosts }: Site): string | undefined {
-  const facts = factsOf(certificate);
+  const facts = ignoreErrors(() => readCertificate(certificate));
   if (facts === undefined) return 'has unreadable names and may hold a role';
   const { names, usages } = facts;
   // Agents and discovery have their own role settings, whose defaults are these URIs.
@@ -157,8 +157,4 @@ export function serviceHostsOf(
 /** Node certificates often include loopback names, and another machine cannot answer at them. */
 export function isRemoteHost(host: string): boolean {
   return host !== 'localhost' && parseIp(host)?.range() !== 'loopback';
-}
-
-function factsOf(certificate: X509Certificate): Pick<CertificateFacts, 'names' | 'usages'> | undefined {
-  return ignoreErrors(() => readAccessFacts(certificate));
 }
