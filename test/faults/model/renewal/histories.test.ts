@@ -16,7 +16,8 @@ const { RENEWAL_SEEDS, RENEWAL_FIRST_SEED = '1' } = process.env;
 const isGate = RENEWAL_SEEDS === undefined;
 
 /** If a change makes these miss a situation, a longer run prints seeds that reach it. */
-const gateSeeds = range(1, 28);
+const gateSeeds = [2, 14, 15, 16, 21, 25, 28];
+const extendedSeeds = isGate ? range(1, 28).filter((seed) => !gateSeeds.includes(seed)) : [];
 const seeds = isGate ? gateSeeds : range(Number(RENEWAL_FIRST_SEED), Number(RENEWAL_SEEDS));
 const counts = new SituationCounts();
 
@@ -32,6 +33,10 @@ test.runIf(isGate)('a seed has the same history each time', async () => {
   const first = await play(2);
   const second = await play(2);
   expect(second.simulation.faults.calls).toEqual(first.simulation.faults.calls);
+});
+
+test.for(extendedSeeds)('nodes recover from the history of seed %i', { tags: 'extended' }, async (seed) => {
+  await play(seed);
 });
 
 afterAll(() => {
