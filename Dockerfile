@@ -11,14 +11,10 @@ COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund && npm cache clean --force
 
 FROM dependencies AS build
-RUN npm ci --ignore-scripts --no-audit --no-fund
-COPY tsconfig.json tsconfig.build.json ./
-COPY shared shared
-COPY client client
-COPY services services
-COPY cli cli
-COPY packaging/dashboard.ts packaging/dashboard-packages.ts packaging/
-RUN npm run build
+COPY . .
+# Reuses the checkout's dist/ if it was built from exactly these sources. Its modes depend on the builder's umask.
+RUN if node packaging/build/is-current.js; then chmod -R u=rwX,go=rX dist; \
+    else npm ci --ignore-scripts --no-audit --no-fund && npm run build; fi
 
 FROM node:24-bookworm-slim AS runtime
 ENV NODE_ENV=production

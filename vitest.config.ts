@@ -12,7 +12,7 @@ const contractTests = [
 /** These tests are beside their source, but take too long for `npm test`. */
 const slowUnitTests = ['{services,shared,client,cli}/**/*.slow.test.ts'];
 
-/** Runs `npm run demo`, which rebuilds dist/, so no other test may run at the same time. */
+/** Runs `npm run demo`, which may rebuild dist/, so no other test may run at the same time. */
 const smokeTest = 'test/e2e/smoke.test.ts';
 
 const serial = { fileParallelism: false };

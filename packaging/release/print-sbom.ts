@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { pinnedNode } from '../agent/pinned-node.js';
-import { dashboardPackages } from '../dashboard-packages.js';
+import { dashboardPackages } from '../build/dashboard-packages.js';
 
 interface Component {
   readonly 'bom-ref': string;

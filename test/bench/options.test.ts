@@ -70,7 +70,7 @@ test('reports all invalid arguments together', () => {
       '--tls maybe: expected required or insecure',
       '--sizes 1,x: expected comma-separated numbers from 1 to 200000',
       '--nodes 0: expected a whole number from 1 to 200000',
-      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, dashboard, cluster, scale, site, cost, fleet',
+      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, dashboard, cluster, scale, site, cost, fleet, startup',
       '--within soon: expected a duration such as 1s',
     ].join('\n'),
   );

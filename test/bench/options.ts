@@ -24,6 +24,7 @@ export const benchmarkNames = [
   'site',
   'cost',
   'fleet',
+  'startup',
 ] as const;
 
 export type BenchmarkName = (typeof benchmarkNames)[number];
@@ -57,7 +58,7 @@ export interface BenchOptions {
   readonly profileDirectory?: string;
   /** For scale: the size of the cluster. If undefined, the site has the embedded store. */
   readonly members?: number;
-  /** For site, cost, fleet and scale: the absolute path of another built checkout to compare with. */
+  /** For site, cost, fleet, scale and startup: the absolute path of another built checkout to compare with. */
   readonly against?: string;
   /** For site and cost: configured nodes do not keep their streams open. */
   readonly withoutStreams?: boolean;
@@ -101,6 +102,7 @@ Benchmarks:
   site         Compare the services' CPU per node on a site from slipway init with a minimal implementation
   cost         Count the whole work of a provisioning, an update and a renewal on such a site
   fleet        Provision such a site, then measure it at rest, across restarts, in a plan and in renewals
+  startup      Measure the CPU of each service until it is ready, and of slipway status
 
 Options:
   --nodes N             Number of nodes (default: 3000; for cost: 100)
@@ -120,7 +122,7 @@ Options:
   --simulators N        site, fleet: processes that share the nodes; for fleet, each 2000 nodes (default: 1)
   --profile DIR         site: write the services' CPU profiles to DIR, and print their top five entries
   --members N           scale: run N provisioners with PostgreSQL (default: one, with the embedded store)
-  --against DIR         site, cost, fleet, scale: also measure the built checkout in DIR, of 0.3.0 or later
+  --against DIR         site, cost, fleet, scale, startup: also measure the built checkout in DIR, of 0.3.0 or later
                         (for scale: 0.5.0 or later)
   --without-streams     site, cost: configured nodes do not ask to keep their streams open; site skips the floor
   --without-keys        site: set node_keys to off, so that no node is enrolled; skips the floor
@@ -276,7 +278,7 @@ const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
   simulators: ['site', 'fleet'],
   profile: ['site'],
   members: ['scale'],
-  against: ['site', 'cost', 'fleet', 'scale'],
+  against: ['site', 'cost', 'fleet', 'scale', 'startup'],
   'without-streams': ['site', 'cost'],
   'without-keys': ['site'],
 };

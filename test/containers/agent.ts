@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { projectRoot } from '../../cli/files/project-root.js';
+import { builtFile } from '../../cli/demo/launch/programs.js';
 import type { MovableClock } from '../support/movable-clock.js';
 
 /** Starts an agent with the files of the user data, below `root`. Returns a function that stops it. */
@@ -28,9 +28,8 @@ export function boot(
     SLIPWAY_CONFIG_DIR: join(root, 'node'),
     SLIPWAY_STATE_DIR: join(root, 'state'),
   };
-  const args = ['--import', 'tsx', 'services/agent/main.ts', '--config', join(root, 'agent.yaml')];
+  const args = [builtFile('services/agent/main.js'), '--config', join(root, 'agent.yaml')];
   const agent = spawn(process.execPath, args, {
-    cwd: projectRoot(),
     env,
     stdio: ['ignore', 'ignore', 'inherit'],
   });

@@ -8,6 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../cli/demo/launch/ports.js';
+import { builtFile } from '../../cli/demo/launch/programs.js';
 import { createApp } from '../../services/mock-node/app.js';
 import { FlagError, parseFlags } from '../../services/mock-node/config.js';
 import { parseFaults } from '../../services/mock-node/faults/parse.js';
@@ -172,11 +173,11 @@ test('a crash affects only one node if each has its own port', async () => {
 });
 
 test('SIGHUP reloads the fault file and does not end the process', async () => {
-  const main = join(import.meta.dirname, '../../services/mock-node/main.ts');
-  const follow = pathToFileURL(join(import.meta.dirname, '../../cli/demo/launch/follow-launcher.ts')).href;
+  const main = builtFile('services/mock-node/main.js');
+  const follow = pathToFileURL(builtFile('cli/demo/launch/follow-launcher.js')).href;
   const path = faultFile('');
   const flags = ['--tls-mode=insecure', '--listen=127.0.0.1:0', '--start-within=0s', '--fault-file', path];
-  const child = spawn(process.execPath, ['--import', 'tsx', '--import', follow, main, ...flags], {
+  const child = spawn(process.execPath, ['--import', follow, main, ...flags], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   onTestFinished(() => {

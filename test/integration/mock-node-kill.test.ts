@@ -5,12 +5,13 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { builtFile } from '../../cli/demo/launch/programs.js';
 import { loopbackHost } from '../../services/mock-node/swarm/names.js';
 import { readNodeState } from '../support/node-state/read-node-state.js';
 import { configureRequest, NodeClient, newRun, pollOptions, temporaryFolder } from './mock-node-support.js';
 
-const main = join(import.meta.dirname, '../../services/mock-node/main.ts');
-const follow = pathToFileURL(join(import.meta.dirname, '../../cli/demo/launch/follow-launcher.ts')).href;
+const main = builtFile('services/mock-node/main.js');
+const follow = pathToFileURL(builtFile('cli/demo/launch/follow-launcher.js')).href;
 
 interface Process {
   readonly child: ChildProcess;
@@ -19,7 +20,7 @@ interface Process {
 
 async function startProcess(...flags: string[]): Promise<Process> {
   const usual = ['--tls-mode=insecure', '--listen=0.0.0.0:0', '--start-within=0s', '--down-time=20ms'];
-  const child = spawn(process.execPath, ['--import', 'tsx', '--import', follow, main, ...usual, ...flags], {
+  const child = spawn(process.execPath, ['--import', follow, main, ...usual, ...flags], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   onTestFinished(() => {

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { builtFile } from '../../cli/demo/launch/programs.js';
 import {
   Event,
   type WatchEventsRequest,
@@ -29,15 +30,15 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-const command = ['--import', join(root, 'node_modules/tsx/dist/esm/index.mjs'), join(root, 'cli/main.ts')];
+const main = builtFile('cli/main.js');
 
 function run(args: readonly string[], input = '') {
-  return spawnSync(process.execPath, [...command, ...args], { cwd: folder, input, encoding: 'utf8' });
+  return spawnSync(process.execPath, [main, ...args], { cwd: folder, input, encoding: 'utf8' });
 }
 
 /** Starts a long-running command that is killed after the test. */
 function start(args: readonly string[]): ChildProcess {
-  const child = spawn(process.execPath, [...command, ...args], { cwd: folder });
+  const child = spawn(process.execPath, [main, ...args], { cwd: folder });
   onTestFinished(() => void child.kill('SIGKILL'));
   return child;
 }
@@ -132,7 +133,7 @@ test('a rolling operation reaches every node and keeps its exit code if stdout i
 });
 
 test('a command fails if the disk that receives its output is full', () => {
-  const args = ['-c', '"$@" >/dev/full', 'sh', process.execPath, ...command, 'completion', 'bash'];
+  const args = ['-c', '"$@" >/dev/full', 'sh', process.execPath, main, 'completion', 'bash'];
   expect(spawnSync('sh', args, { encoding: 'utf8' })).toMatchObject({
     status: 1,
     stderr: expect.stringContaining('cannot write to standard output: ENOSPC'),

@@ -14,6 +14,7 @@ import { measureFleet } from './provisioned-fleet.js';
 import { measureRegistry } from './registry.js';
 import { measureScale } from './scale.js';
 import { measureSite } from './site.js';
+import { measureStartup } from './startup.js';
 import { measureSubscribers } from './subscribers.js';
 import { measureWatch } from './watch.js';
 
@@ -44,4 +45,5 @@ export const benchmarks: Readonly<Record<BenchmarkName, Benchmark>> = {
   site: measureSite,
   cost: measureCost,
   fleet: measureFleet,
+  startup: measureStartup,
 };

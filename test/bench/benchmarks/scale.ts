@@ -109,15 +109,9 @@ async function restoreFlags({ site, postgres }: Run): Promise<string[]> {
 
 /** Returns the command's own usage. Throws if it fails, or if its output lacks `expected`. */
 async function command(site: Site, args: readonly string[], expected = /^/): Promise<Figures> {
-  const file = `${site.directory}.usage`;
-  const hook = `import { writeFileSync } from 'node:fs';
-    process.on('exit', () => writeFileSync(${JSON.stringify(file)}, JSON.stringify(process.resourceUsage())));`;
-  const output = await site.slipwayWith(
-    ['--import', `data:text/javascript,${encodeURIComponent(hook)}`],
-    args,
-  );
+  const { output, usage } = await site.measureCommand(args);
   if (!expected.test(output)) throw new Error(`slipway ${args[0]} did not print ${expected}:\n${output}`);
-  const { userCPUTime, systemCPUTime, maxRSS }: NodeJS.ResourceUsage = JSON.parse(readFileSync(file, 'utf8'));
+  const { userCPUTime, systemCPUTime, maxRSS } = usage;
   return {
     commandCpuSeconds: rounded((userCPUTime + systemCPUTime) / 1e6),
     commandPeakMiB: rounded(maxRSS / 1024),

@@ -25,6 +25,17 @@ if (isInstrumented && isMainThread) {
   if (service === 'mock-node') await instrumentNodes();
   else countCryptography();
   serve();
+  if (service === 'mock-node') await runUnbundled();
+}
+
+/** The bundle has a private copy of the generated code, which cannot be observed. Only the services are timed. */
+async function runUnbundled() {
+  const main = pathToFileURL(process.argv[1]);
+  // Node.js loads neither the launcher's preload nor the entry point while this one is pending.
+  await import(process.execArgv[process.execArgv.indexOf('--import') + 1]);
+  const { runMockNode } = await import(new URL('program.js', main));
+  await runMockNode(process);
+  await new Promise(() => {});
 }
 
 function observe(object, method, observer) {

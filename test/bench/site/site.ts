@@ -111,11 +111,19 @@ export class Site implements AsyncDisposable {
 
   /** Runs a command as the operator and returns its output. Throws unless it exits with 0. */
   slipway(...args: readonly string[]): Promise<string> {
-    return this.slipwayWith([], args);
+    return this.#run([], args);
   }
 
-  /** Like {@link slipway}, with options for Node.js. */
-  async slipwayWith(nodeOptions: readonly string[], args: readonly string[]): Promise<string> {
+  /** Like {@link slipway}, and also returns the command's own resource usage. */
+  async measureCommand(args: readonly string[]): Promise<{ output: string; usage: NodeJS.ResourceUsage }> {
+    const file = `${this.directory}.usage`;
+    const hook = `import { writeFileSync } from 'node:fs';
+      process.on('exit', () => writeFileSync(${JSON.stringify(file)}, JSON.stringify(process.resourceUsage())));`;
+    const output = await this.#run(['--import', `data:text/javascript,${encodeURIComponent(hook)}`], args);
+    return { output, usage: JSON.parse(readFileSync(file, 'utf8')) };
+  }
+
+  async #run(nodeOptions: readonly string[], args: readonly string[]): Promise<string> {
     const env = { ...process.env, ...this.operatorEnv };
     const command = [...nodeOptions, join(this.#checkout, 'dist/cli/main.js'), ...args];
     return (await promisify(execFile)(process.execPath, command, { env, maxBuffer: 1 << 28 })).stdout;

@@ -41,7 +41,7 @@ export class Workstation {
   /** Returns the script's standard output. @throws Error with its standard error if it fails */
   async run(script: string, cwd: string = this.site): Promise<string> {
     const prelude = `exec </dev/null
-      slipway() { node --import "$PROJECT/node_modules/tsx/dist/loader.mjs" "$PROJECT/cli/main.ts" "$@"; }`;
+      slipway() { node "$PROJECT/dist/cli/main.js" "$@"; }`;
     const args = ['--norc', '-eo', 'pipefail', '-c', `${prelude}\n${script}`];
     const { stdout } = await promisify(execFile)('bash', args, { cwd, env: this.#env, maxBuffer: 2 ** 26 });
     return stdout;

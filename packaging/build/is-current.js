@@ -1,0 +1,6 @@
+// @ts-check
+// Exits with 0 if dist/ is a complete build of the current sources, and with 1 otherwise.
+
+import { isBuildCurrent } from './stamp.js';
+
+process.exitCode = isBuildCurrent() ? 0 : 1;

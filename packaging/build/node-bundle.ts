@@ -1,0 +1,26 @@
+// The esbuild options that all bundles for Node.js share.
+
+import type { BuildOptions } from 'esbuild';
+
+/** Bundled CommonJS dependencies expect these two names, which ES modules lack. */
+const commonJsShim = `import { createRequire as __createRequire } from 'node:module';
+import { fileURLToPath as __fileURLToPath } from 'node:url';
+const require = __createRequire(import.meta.url);
+const __dirname = __fileURLToPath(new URL('.', import.meta.url));`;
+
+export const nodeBundle = {
+  bundle: true,
+  platform: 'node',
+  format: 'esm',
+  target: 'node20',
+  // Node.js keeps the source in memory. Identifiers are not shortened, so stack traces stay readable.
+  minifyWhitespace: true,
+  lineLimit: 200,
+  // The notices are in LICENSE.third-party.
+  legalComments: 'none',
+  // Its default build passes `require` as an argument, which hides its imports from the bundler.
+  alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
+  banner: { js: commonJsShim },
+  metafile: true,
+  logLevel: 'warning',
+} as const satisfies BuildOptions;
