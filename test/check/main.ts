@@ -7,16 +7,17 @@
 //   --results FILE   Save the results in FILE. Parts that it already lists are counted but not run again.
 //   --only-new       Count only the parts that this invocation runs.
 //   --summary        Run nothing, and print the saved results.
+//   --record         If nothing failed, write the files' times to gate.txt. Use it with --gate.
 
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { countSuite, failed, listFailures, passed } from './counts.js';
 import { readFileTimes } from './file-times.js';
-import { gateFiles } from './gate.js';
-import { formatSummary, type Part, runParts } from './results.js';
+import { budgetProblem, gatePath, readGate, withTimes } from './gate.js';
+import { formatSummary, type Part, type Result, runParts } from './results.js';
 
 const extendedTag = 'extended';
 
@@ -35,39 +36,39 @@ function suite(name: string, command: Command = ['vitest', 'run', '--project', n
 
 type Command = readonly [program: string, ...args: string[]];
 
-function succeeds([program, ...args]: Command): boolean {
-  return spawnSync(program, args, { stdio: ['ignore', 'inherit', 'inherit'] }).status === 0;
+function succeeds([program, ...args]: Command, env = process.env): boolean {
+  return spawnSync(program, args, { env, stdio: ['ignore', 'inherit', 'inherit'] }).status === 0;
 }
 
 function runSuite(command: Command, isGate: boolean): ReturnType<Part['run']> {
   const folder = mkdtempSync(join(tmpdir(), 'slipway-check-'));
   const report = join(folder, 'report.json');
-  const junit = join(folder, 'report.xml');
+  const times = join(folder, 'times.json');
   try {
-    const filter = isGate ? [...gateFiles(), '--tags-filter', `!${extendedTag}`] : [];
-    const ok = succeeds([
-      ...command,
-      ...filter,
-      '--reporter=default',
-      '--reporter=json',
-      `--outputFile.json=${report}`,
-      '--reporter=junit',
-      `--outputFile.junit=${junit}`,
-    ]);
+    const filter = isGate ? [...readGate().map(({ file }) => file), '--tags-filter', `!${extendedTag}`] : [];
+    const reporters = ['default', 'json', './test/check/file-times.ts'].map((name) => `--reporter=${name}`);
+    const env = { ...process.env, FILE_TIMES_REPORT: times };
+    const ok = succeeds([...command, ...filter, ...reporters, `--outputFile.json=${report}`], env);
     return {
       counts: countSuite(report, ok, isGate ? extendedTag : undefined),
       failures: listFailures(report),
-      fileTimes: readFileTimes(junit),
+      fileTimes: readFileTimes(times),
     };
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
+function recordTimes(results: readonly Result[]): void {
+  const times = results.flatMap(({ fileTimes = [] }) => fileTimes);
+  writeFileSync(gatePath, withTimes(readFileSync(gatePath, 'utf8'), times));
+  process.stdout.write(`${budgetProblem(readGate()) ?? 'Recorded the times in test/check/gate.txt.'}\n`);
+}
+
 const quickParts = [...['format', 'types', 'contracts:lint', 'contracts:breaking'].map(check), suite('unit')];
 const fullParts = [
   ...['contracts:fresh', 'unused'].map(check),
-  // The smoke test runs `npm run demo`, which builds dist/. All later suites use that build.
+  // The smoke test runs `npm run demo`, which builds dist/ if it is stale. All later suites use that build.
   suite('smoke'),
   // The wrapper also fails if a cell of the matrix was not run.
   suite('matrix', ['node', '--import', 'tsx', 'test/faults/main.ts', '--project', 'matrix']),
@@ -79,6 +80,7 @@ const { values } = parseArgs({
   options: {
     quick: { type: 'boolean' },
     gate: { type: 'boolean' },
+    record: { type: 'boolean' },
     summary: { type: 'boolean' },
     results: { type: 'string' },
     'only-new': { type: 'boolean' },
@@ -95,5 +97,7 @@ const results = runParts(values.summary ? [] : parts, {
   onlyNew: values['only-new'],
   onStart: (name) => process.stdout.write(`\n== ${name}\n`),
 });
+const hasFailed = results.some(({ counts }) => counts.failed > 0);
+if (values.record && !hasFailed) recordTimes(results);
 process.stdout.write(`\n${formatSummary(results)}\n`);
-process.exitCode = results.some(({ counts }) => counts.failed > 0) ? 1 : 0;
+process.exitCode = hasFailed ? 1 : 0;

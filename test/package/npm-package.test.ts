@@ -5,29 +5,40 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
+import { cloneAt, releaseTarball } from '../support/release-folder.js';
 import { run } from '../support/user-shell.js';
+import { lacks } from './agent-build.js';
 import { expectEveryEvent, expectLightImport } from './client-consumer.js';
+import { expectProvisionedAgent } from './real-agent.js';
 
 const workspace = mkdtempSync(join(tmpdir(), 'slipway-package-'));
 const clone = join(workspace, 'clone');
 const untrackedFiles = ['provisioner.yaml', 'site.seed', 'docs/node.jwt', 'examples/helpers/secrets.yaml'];
 
-let tarball: string;
-let packedFiles: string[];
-
-beforeAll(async () => {
-  await run(workspace, 'git', 'clone', '--quiet', projectRoot(), clone);
-  for (const name of untrackedFiles) writeFileSync(join(clone, name), 'secret');
-  // The clone has no node_modules yet.
-  const [packed] = JSON.parse(await run(clone, 'npm', 'pack', '--json', '--pack-destination', workspace));
-  tarball = join(workspace, packed.filename);
-  packedFiles = packed.files.map(({ path }: { path: string }) => path);
-});
+beforeAll(() => cloneAt('HEAD', clone));
 
 afterAll(() => rmSync(workspace, { recursive: true, force: true }));
 
-test('the tarball contains no tests, untracked files or native code', () => {
+async function pack(...flags: string[]): Promise<{ tarball: string; files: string[] }> {
+  const [packed] = JSON.parse(
+    await run(clone, 'npm', 'pack', '--json', '--pack-destination', workspace, ...flags),
+  );
+  return {
+    tarball: join(workspace, packed.filename),
+    files: packed.files.map(({ path }: { path: string }) => path),
+  };
+}
+
+async function tarball(): Promise<string> {
+  return lacks('dpkg-deb', 'rpmbuild') ? (await pack()).tarball : releaseTarball();
+}
+
+let packedFiles: string[];
+
+test('npm pack includes no tests, untracked files or native code', { tags: 'extended' }, async () => {
+  for (const name of untrackedFiles) writeFileSync(join(clone, name), 'secret');
+  // The clone has no node_modules yet.
+  packedFiles = (await pack()).files;
   expect(packedFiles).toContain('dist/cli/main.js');
   expect(packedFiles).toContain('dist/cli/ui/assets/index.html');
   expect(packedFiles.filter((path) => /^(dist\/)?test\/|\.test\.|\.node$/.test(path))).toEqual([]);
@@ -37,8 +48,7 @@ test('the tarball contains no tests, untracked files or native code', () => {
 test('npm pack gives the same files when the dependencies are already installed', {
   tags: 'extended',
 }, async () => {
-  const [packed] = JSON.parse(await run(clone, 'npm', 'pack', '--json', '--dry-run'));
-  expect(packed.files.map(({ path }: { path: string }) => path)).toEqual(packedFiles);
+  expect((await pack('--dry-run')).files).toEqual(packedFiles);
 });
 
 test('npm ci --omit=dev succeeds in a checkout and keeps the build', { tags: 'extended' }, async () => {
@@ -48,8 +58,8 @@ test('npm ci --omit=dev succeeds in a checkout and keeps the build', { tags: 'ex
 });
 
 for (const { source, spec, tags } of [
-  { source: 'the tarball', spec: () => tarball, tags: [] },
-  { source: 'a git URL', spec: () => `git+${pathToFileURL(clone)}`, tags: ['extended'] },
+  { source: 'the tarball', spec: tarball, tags: [] },
+  { source: 'a git URL', spec: async () => `git+${pathToFileURL(clone)}`, tags: ['extended'] },
 ])
   describe(`installing from ${source}`, { tags }, () => {
     let project: string;
@@ -57,7 +67,7 @@ for (const { source, spec, tags } of [
     beforeAll(async () => {
       project = mkdtempSync(join(workspace, 'project-'));
       writeFileSync(join(project, 'package.json'), '{}');
-      await run(project, 'npm', 'install', spec());
+      await run(project, 'npm', 'install', await spec());
     });
 
     test('gives a project the command, the contracts and the generated code', async () => {
@@ -75,6 +85,8 @@ for (const { source, spec, tags } of [
       );
     });
 
+    test('provisions a real agent', () => expectProvisionedAgent(join(project, 'node_modules/.bin/slipway')));
+
     test('exports a client that loads no native module and no service code', () =>
       expectLightImport(project, run));
 
@@ -84,7 +96,7 @@ for (const { source, spec, tags } of [
 
     test('gives a global command with --global', { tags: 'extended' }, async () => {
       const prefix = mkdtempSync(join(workspace, 'prefix-'));
-      await run(workspace, 'npm', 'install', '--global', '--prefix', prefix, spec());
+      await run(workspace, 'npm', 'install', '--global', '--prefix', prefix, await spec());
       expect(await run(workspace, join(prefix, 'bin/slipway'), 'demo')).toContain('25 of 25 nodes confirmed');
     });
   });

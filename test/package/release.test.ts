@@ -15,7 +15,7 @@ import { projectRoot } from '../../cli/files/project-root.js';
 import { pinnedNode } from '../../packaging/agent/pinned-node.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
-import { cloneAt, releaseFolder, untrackedPage } from '../support/release-folder.js';
+import { cloneAt, releaseFolder, unpackReleaseBuild, untrackedPage } from '../support/release-folder.js';
 import { pathOf } from '../support/user-data-machine.js';
 import { run } from '../support/user-shell.js';
 import { lacks, verifiedFiles } from './agent-build.js';
@@ -49,6 +49,14 @@ describe.skipIf(lacksTools)('the release folder (needs rpmbuild)', () => {
     const files = (await run(folder, 'tar', '-tzf', `slipway-${version}.tgz`)).split('\n');
     expect(files).toEqual(expect.arrayContaining(['package/dist/cli/main.js', 'package/docs/tutorial.md']));
     expect(files).not.toContain(`package/${untrackedPage}`);
+    expect(files.filter((path) => /^package\/(dist\/)?test\/|\.test\.|\.node$/.test(path))).toEqual([]);
+  });
+
+  test('has a complete build, which a clone reuses without a compiler', async () => {
+    const clone = testFolder();
+    await cloneAt('HEAD', clone);
+    await unpackReleaseBuild(clone);
+    await expect(run(clone, 'npm', 'run', '--silent', 'build:if-stale')).resolves.toBe('');
   });
 
   test.skipIf(lacks('helm'))('has a chart that renders as its source does (needs helm)', async () => {
@@ -73,10 +81,14 @@ describe.skipIf(lacksTools)('the release folder (needs rpmbuild)', () => {
     const listed = sbom.components.map(label);
     expect(new Set(listed)).toEqual(new Set([...shipped.map(label), `node ${pinnedNode.version}`]));
 
-    const agent = `slipway-agent-${version}-linux-amd64.tar.gz`;
-    const notices = await run(folder, 'tar', '-xzOf', agent, 'share/doc/slipway-agent/LICENSE.third-party');
-    const bundled = notices.match(/(?<=^===== )\S+ \S+/gm) ?? expect.fail('the agent lists no package');
-    expect(listed).toEqual(expect.arrayContaining(bundled));
+    for (const [archive, path] of [
+      [`slipway-agent-${version}-linux-amd64.tar.gz`, 'share/doc/slipway-agent/LICENSE.third-party'],
+      [`slipway-${version}.tgz`, 'package/dist/LICENSE.third-party'],
+    ] as const) {
+      const notices = await run(folder, 'tar', '-xzOf', archive, path);
+      const bundled = notices.match(/(?<=^===== )\S+ \S+/gm) ?? expect.fail(`${archive} lists no package`);
+      expect(listed).toEqual(expect.arrayContaining(bundled));
+    }
 
     const defined = [sbom.metadata.component, ...sbom.components].map((each) => each['bom-ref']);
     const used = sbom.dependencies.flatMap(Object.values).flat();

@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { projectRoot } from '../../cli/files/project-root.js';
+import { productVersion } from '../../shared/telemetry/version.js';
 import { pinnedNodeEnv } from './pinned-node.js';
 import { run } from './user-shell.js';
 
@@ -35,4 +36,14 @@ export async function releaseFolder(): Promise<string> {
     rmSync(clone, { recursive: true, force: true });
   }
   return folder;
+}
+
+/** Returns the path of the npm package in {@link releaseFolder}. */
+export async function releaseTarball(): Promise<string> {
+  return join(await releaseFolder(), `slipway-${productVersion()}.tgz`);
+}
+
+/** Extracts the npm package's dist/ into a checkout. */
+export async function unpackReleaseBuild(checkout: string): Promise<void> {
+  await run(checkout, 'tar', '-xzf', await releaseTarball(), '--strip-components=1', 'package/dist');
 }
