@@ -55,10 +55,9 @@ beforeAll(async () => {
   await serve('python3 -m http.server --directory release 8000 &');
   await site.run('slipway init /etc/slipway --host site.slipway.test --systemd');
   await ready();
-  // The profiles of 0.4.0's tutorial need a running sshd, which these machines lack.
-  await site.writeFile(profilesFile, blocksOf(projectRoot(), 'docs/tutorial.md')('profiles:'));
+  await site.writeFile(profilesFile, tutorial('profiles:'));
   await site.waitFor('journalctl --unit slipway-provisioner | grep -q profiles_reloaded');
-  await site.run(`mkdir -p ~/.ssh; ${tutorial('slipway ca show')}${tutorial('slipway user-data')}`);
+  await site.run(`${tutorial('slipway ca show')}${tutorial('slipway user-data')}`);
   await boot(web, db);
   for (const host of ['web-1', 'db-1']) await confirmed(host);
   cpSync(await releaseFolder(), release, { recursive: true });
