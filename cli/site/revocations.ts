@@ -1,15 +1,16 @@
 // Looks up revoked keys and tokens for the commands, in a site's `revoked_tokens` files and in the provisioner's store.
 
+import { status } from '@grpc/grpc-js';
 import { addressVariable } from '../../client/settings.js';
 import { ignoreErrors, messageOf } from '../../shared/errors.js';
 import type {
   ListRevokedOperatorsResponse,
   RevokedOperator,
 } from '../../shared/gen/slipway/provisioner/v1/operators.js';
+import { RpcError } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { keySha256 } from '../../shared/trust/ca-pin.js';
 import { isRevoked, readEntries, type TokenNames } from '../../shared/trust/revoked-tokens.js';
-import { CommandError, exitCodes } from '../command-error.js';
 import { withOperators } from '../connection/connect.js';
 import { type ConnectionOptions, resolveTarget } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
@@ -25,7 +26,7 @@ type Output = Pick<Terminal, 'env' | 'err'>;
 export interface RevocationSources {
   /** The directories of the sites whose files are read. */
   readonly sites: readonly string[];
-  /** Returns the connections to the provisioner. Each is tried only if those before it fail. */
+  /** Returns the connections to the provisioner, or none if it is stopped. Each is tried only if those before it fail. */
   readonly connections: () => readonly ConnectionOptions[];
   /** The token to check. */
   readonly token?: TokenNames | undefined;
@@ -71,8 +72,8 @@ export async function readRevocations(
 export function warnOfUnchecked({ unchecked }: FoundRevocations, { err }: Output): void {
   for (const { source, error } of unchecked) {
     const place = source === 'file' ? 'revoked_tokens' : "the provisioner's store";
-    // Most of these commands lack the flag, and `operator add` gives it another meaning.
-    const cause = messageOf(error).replace('--provisioner or ', '');
+    // Most of these commands lack these flags, and `operator add` gives --provisioner another meaning.
+    const cause = messageOf(error).replace('--provisioner or ', '').replace(' (--timeout)', '');
     err(`warning: could not check the revocations in ${place}: ${printable(cause)}\n`);
   }
 }
@@ -166,9 +167,14 @@ async function askProvisioner(
       );
     } catch (error) {
       firstError ??= error;
-      if (error instanceof CommandError && error.exitCode === exitCodes.unreachable)
-        unreachable.add(options.provisioner);
+      // Another certificate can overcome a refusal or a failed handshake, but not a timeout.
+      if (isTimeout(error)) unreachable.add(options.provisioner);
     }
   }
   throw firstError ?? new Error('the provisioner is not running');
+}
+
+function isTimeout(error: unknown): boolean {
+  const cause = error instanceof Error ? error.cause : undefined;
+  return cause instanceof RpcError && cause.code === status.DEADLINE_EXCEEDED;
 }

@@ -5,7 +5,7 @@ import { FakeClock } from '../../test/support/fakes/fake-clock.js';
 import { testFolder } from '../../test/support/fakes/fake-terminal.js';
 import { SiteKeys } from '../../test/support/site-keys.js';
 import { encodings } from '../../test/support/text-encodings.js';
-import { loggerTo } from '../telemetry/logger.js';
+import { loggerTo, silentLogger } from '../telemetry/logger.js';
 import { readProvisioningToken } from './provisioning-token.js';
 import { RevokedTokens } from './revoked-tokens.js';
 
@@ -77,4 +77,15 @@ it('identifies a token by its signed part alone', async () => {
   expect(readProvisioningToken(text.replace(/[^.]*$/, 'AAAA')).fingerprint).toBe(fingerprint);
   expect(() => readProvisioningToken(text.replace(/\.([^.]*)$/, '=.$1'))).toThrow('base64url');
   expect(readProvisioningToken(await site.token(1_800_000_000)).fingerprint).not.toBe(fingerprint);
+});
+
+it('dates a new entry when it is found, even if its file was staged earlier', async () => {
+  const path = join(testFolder(), 'revoked');
+  writeFileSync(path, '');
+  const clock = new FakeClock(Date.now() + 3_600_000);
+  const list = await RevokedTokens.open(path, { clock, log: silentLogger() });
+  onTestFinished(() => list?.close());
+  writeFileSync(path, entry);
+  await list?.refresh();
+  expect(list?.listedAt(token)).toBe(clock.now());
 });

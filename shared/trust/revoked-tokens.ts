@@ -1,6 +1,6 @@
 // Reads and polls `revoked_tokens`: a file with one `sha256:FINGERPRINT` or `jti:ID` per line, and `#` comments.
 
-import { stat } from 'node:fs/promises';
+import { lstat, stat } from 'node:fs/promises';
 import type { Clock } from '../async/clock.js';
 import { ConfigError } from '../config-error.js';
 import { errorCode, messageOf } from '../errors.js';
@@ -75,10 +75,14 @@ function describeReadError(error: unknown): string {
   return `cannot be read: ${messageOf(error)}`;
 }
 
-/** Returns when the file last changed. Unlike mtime, ctime cannot be set to an earlier time by a copy. */
+/** Returns when the file, or the link to it, last changed. Unlike mtime, ctime cannot be set to an earlier time by a copy. */
 async function changeTimeOf(path: string, clock: Clock): Promise<number> {
-  const stats = await stat(path).catch(() => undefined);
-  return Math.min(stats?.ctimeMs ?? Number.POSITIVE_INFINITY, clock.now());
+  try {
+    const [file, link] = await Promise.all([stat(path), lstat(path)]);
+    return Math.min(Math.max(file.ctimeMs, link.ctimeMs), clock.now());
+  } catch {
+    return clock.now();
+  }
 }
 
 export interface RevokedTokensOptions {
@@ -136,12 +140,12 @@ export class RevokedTokens extends FilePoller {
 
   /**
    * Returns undefined if the token is not listed. Entries have no time of their own, so the result is the time, in Unix
-   * milliseconds, of the first version of the file in which this process found the token.
+   * milliseconds, at which this process found the entry or, if it was there at start-up, at which the file had changed.
    */
   listedAt(token: TokenNames): number | undefined {
-    if (!this.has(token)) return undefined;
     const entries = [`sha256:${token.fingerprint}`, `jti:${token.id}`];
-    return Math.min(...entries.flatMap((entry) => this.#listedAt.get(entry) ?? []));
+    const times = entries.flatMap((entry) => this.#listedAt.get(entry) ?? []);
+    return times.length === 0 ? undefined : Math.min(...times);
   }
 
   /** Like `refresh`, but removes no entry, because two polls in quick succession can find a file half rewritten. */
@@ -174,7 +178,7 @@ export class RevokedTokens extends FilePoller {
     const read = new Set<string>();
     const failure = await readEntries(this.#path, read).then(() => undefined, messageOf);
     // A file that is being rewritten lacks entries for a moment, and one typo must not hold up a revocation.
-    if (read.size > 0) this.#add(read, await changeTimeOf(this.#path, clock));
+    if (read.size > 0) this.#add(read, clock.now());
     if (failure === undefined) {
       this.#lastRead = read;
       this.#version = version;

@@ -44,7 +44,7 @@ test('rejects and withdraws a cached token once its fingerprint is revoked', asy
   const leaked = await token({ jti: 'leaked' });
   const claims = await verifier.verify(leaked, now);
   expect(verifier.isWithdrawn(claims, now)).toBe(false);
-  verifier.revokedFingerprints.add(claims.fingerprint);
+  verifier.revocations.stored.add(claims.fingerprint);
   await expect(verifier.verify(leaked, now)).rejects.toMatchObject({ fault: 'REVOKED' });
   expect(verifier.isWithdrawn(claims, now)).toBe(true);
   await verifier.verify(await token({ jti: 'other' }), now);

@@ -15,8 +15,6 @@ const maxSeedChecks = 20;
 
 /** Caches verified tokens until the key changes. Validity times and revocation are checked on every call. */
 export class TokenVerifier {
-  /** The fingerprints of the tokens that were revoked through the API. None is ever removed. */
-  readonly revokedFingerprints: Set<string>;
   readonly revocations: TokenRevocations;
   readonly #currentKey: () => Promise<VerificationKey>;
   readonly #cache: LRUCache<string, ProvisioningClaims>;
@@ -30,7 +28,6 @@ export class TokenVerifier {
   /** @param capacity the maximum number of cached tokens */
   constructor(currentKey: () => Promise<VerificationKey>, capacity: number, revoked?: RevocationFile) {
     this.revocations = new TokenRevocations(revoked);
-    this.revokedFingerprints = this.revocations.stored;
     this.#currentKey = currentKey;
     this.#cache = new LRUCache({ max: capacity });
   }

@@ -77,10 +77,7 @@ test('token verify reads stdin and reports the result in its exit code', () => {
   const other = run(['keys', 'new', 'other.seed']).stdout.trim();
   expect(run(['token', 'provisioning', 'node.jwt', '--signing-key', 'site.seed']).status).toBe(0);
   const token = readFileSync(join(folder, 'node.jwt'), 'utf8');
-  expect(run(['token', 'verify', '-', '--key', own], token)).toMatchObject({
-    status: 0,
-    stderr: expect.stringMatching(/^warning: could not check the revocations .*\n$/),
-  });
+  expect(run(['token', 'verify', '-', '--key', own], token)).toMatchObject({ status: 0, stderr: '' });
   expect(run(['token', 'verify', '-', '--key', other], token)).toMatchObject({ status: 1, stdout: '' });
   expect(run(['token', 'verify', '-'], token)).toMatchObject({ status: 2, stdout: '' });
 });

@@ -37,7 +37,7 @@ export async function revokeStored(
     terminal.out(`Enforced by ${printable(reach.enforcedBy.join(', '))}.\n`);
     const token = fingerprints.length === 1 ? fingerprints.join() : 'FINGERPRINT';
     terminal.out(`Enrolled nodes keep their names; see "slipway identity list --token ${token}".\n`);
-    terminal.out('Nodes that have not received their first configuration are stopped.\n');
+    terminal.out('Those that have no configuration yet will not receive one.\n');
   }
   if (reach.unconfirmed.length === 0) return;
   const lines = reach.unconfirmed.map((each) => `\n  not confirmed by ${printable(each)}`);

@@ -2,6 +2,7 @@
 
 import { type Command, Option } from 'commander';
 import { systemClock } from '../../../shared/async/clock.js';
+import { ignoreErrors } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { formatUnixTime, textClaim } from '../../../shared/trust/claims.js';
 import { decodeToken } from '../../../shared/trust/compact-token.js';
@@ -17,7 +18,12 @@ import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { VerificationKey } from '../../../shared/trust/verification-key.js';
 import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
 import { CommandError, UsageError } from '../../command-error.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import {
+  addConnectionOptions,
+  type ConnectionOptions,
+  connectionWords,
+  resolveTarget,
+} from '../../connection/options.js';
 import { readText } from '../../files/read.js';
 import { connectedSite } from '../../site/operators.js';
 import { readList } from '../../site/revocation-list.js';
@@ -111,6 +117,10 @@ async function verify(
 /** @throws TrustError if the site that the connection leads to has revoked the token */
 async function checkSiteRevocations(token: TokenNames, options: Options, terminal: Terminal): Promise<void> {
   const site = connectedSite(options, terminal);
+  const quiet = { env: terminal.env, err: () => {} };
+  const target = ignoreErrors(() => resolveTarget('provisioner', options, quiet));
+  // Without any site, as in an image build, the command stays offline.
+  if (site === undefined && target === undefined && connectionWords(options).length === 0) return;
   const sources = { sites: site ? [site.directory] : [], connections: () => [options], token };
   const found = await readRevocations(sources, terminal);
   if (found.hasToken) throw new TrustError('REVOKED', 'the site has revoked the token');

@@ -124,7 +124,7 @@ export async function makeDevelopmentCertificates(
       await writePair(directory, member.name, issued, true);
       if (revoked.has(member))
         options.revocations?.warn(
-          `${member.name}.pem was revoked, and now has a new key with the ${role} role; keep it from the former holder`,
+          `${member.name}.pem was revoked, and now has a new key with the ${role} role; do not give it to the former holder`,
         );
       const state = existing.kind === 'MISSING' ? 'new' : 'renewed';
       results.push({ name: member.name, state, certificatePem: issued.certificatePem });

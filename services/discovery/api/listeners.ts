@@ -139,7 +139,7 @@ export class Listeners {
       markAuthenticated: (connection) => this.#servers[1]?.markAuthenticated(connection),
     });
     const tls = this.#tls;
-    const revoked = { keys: tls?.revoked.published, tokens: files.tokens?.revokedFingerprints };
+    const revoked = { keys: tls?.revoked.published, tokens: files.tokens?.revocations.stored };
     await this.#serve(
       listen,
       [

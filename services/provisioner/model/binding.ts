@@ -31,7 +31,7 @@ export interface Binding {
   readonly join?: VerifiedJoin | undefined;
   /** Set from a first enrolment until the node is sent a configuration. */
   readonly provisional?: boolean | undefined;
-  /** Set while revoking the machine's token stops it: from any enrolment or approval until it accepts a configuration. */
+  /** Set while revoking the machine's token stops it: from any enrolment or approval until it is known to be configured. */
   readonly unconfigured?: Unconfigured | undefined;
   /** Set if a rebindable token enrolled the node. */
   readonly rebindable?: boolean | undefined;
@@ -42,7 +42,7 @@ export interface Binding {
 }
 
 export interface Unconfigured {
-  /** The token of an approved machine, once it has presented one. */
+  /** The first token that the machine has presented apart from the enrolling one. */
   readonly token?: TokenNames | undefined;
   /** When an operator last approved the key by its fingerprint, which overrides earlier revocations. */
   readonly verifiedAt?: number | undefined;

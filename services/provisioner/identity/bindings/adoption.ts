@@ -3,10 +3,11 @@
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { Random } from '../../../../shared/async/random.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { type Identity, newRunId } from '../../../../shared/model/identity.js';
+import { type Identity, newRunId, type RunId } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { needsProof } from '../../model/binding.js';
+import type { Deliveries } from '../../model/delivery.js';
 import { issuerOutageOf } from '../../model/join.js';
 import type { Dial, NodeAgent, NodeDescription } from '../../model/node-agent.js';
 import type { NodeEvent, SightedNode } from '../../model/node-event.js';
@@ -21,6 +22,7 @@ import type { Enroller } from './enroller.js';
 export interface AdoptionOptions {
   readonly bindings: Pick<Bindings, 'get' | 'holds'>;
   readonly enroller: Enroller;
+  readonly deliveries: Pick<Deliveries, 'list'>;
   readonly recordOf: RecordOf;
   readonly dial: Dial;
   readonly tokens: () => readonly Secret[];
@@ -65,10 +67,10 @@ export class Adoption {
         ? enroller.mode !== 'off' && isConfirmed
         : enrolled !== true || needsProof(binding, identity, enroller) || lacksToken;
     // A running node has now used its approval, so it needs no proof if its name is listed or covered later.
-    if (!isDue && binding?.unusedApproval) void this.#settle(event.node);
+    if (!isDue && binding?.unusedApproval) void this.#settle(event.node, event.runId);
     // A backup that was taken during the node's first run has a provisional binding.
     else if (!isDue && (binding?.provisional || binding?.unconfigured) && isConfirmed)
-      void this.#settle(event.node);
+      void this.#settle(event.node, event.runId);
     if (isDue) this.#adopt(event.node);
   }
 
@@ -82,9 +84,20 @@ export class Adoption {
     this.#tasks.cancelAll();
   }
 
-  async #settle(node: SightedNode): Promise<void> {
+  async #settle(node: SightedNode, runId: RunId | undefined): Promise<void> {
     const { enroller } = this.#options;
-    if ((await enroller.settle(node)) === undefined) await enroller.markConfigured(node);
+    const rejection = await enroller.settle(node);
+    if (rejection === undefined && (await this.#isConfigured(node, runId)))
+      await enroller.markConfigured(node);
+  }
+
+  /** Any machine can report that it is configured, so an operator's approval or a stored delivery must support that. */
+  async #isConfigured({ identity }: SightedNode, runId: RunId | undefined): Promise<boolean> {
+    const { bindings, deliveries } = this.#options;
+    if (bindings.get(identity)?.unconfigured?.verifiedAt !== undefined) return true;
+    // If the store fails, the node's next report tries again.
+    const stored = await deliveries.list(identity).catch(() => []);
+    return stored.some((delivery) => delivery.runId === runId && !delivery.refused);
   }
 
   #adopt(node: SightedNode): void {

@@ -77,7 +77,11 @@ export class BindingCommands {
       if (!isVerified) this.#refuseRevoked(approval, current, machines, refusals);
       const nodeKey = keyToApprove(approval, current, machines);
       refusal = refusals.find((each) => each.nodeKey === nodeKey);
-      const unconfigured = { token: refusal?.token, verifiedAt: isVerified ? clock.now() : undefined };
+      const recorded = current?.nodeKey === nodeKey ? current.unconfigured?.token : undefined;
+      const unconfigured = {
+        token: recorded ?? refusal?.token,
+        verifiedAt: isVerified ? clock.now() : undefined,
+      };
       if (current === undefined && bindings.isFull)
         throw new ControlError('NOT_NOW', 'BINDINGS_LIMIT', bindingsLimitMessage);
       if (current?.nodeKey === nodeKey && !current.provisional)
@@ -131,11 +135,11 @@ export class BindingCommands {
         ? revocationEffect(tokenRevocations, current, records.get(identity)).kind === 'STOPPED'
         : refusals.find((each) => each.nodeKey === key)?.reason === 'TOKEN_REVOKED';
     if (!isRevoked) return;
-    const message = `cannot approve ${identity} without a fingerprint, because its token is revoked; if the machine is yours, give it a new token`;
+    const message = `cannot approve ${identity} without a fingerprint, because it has used a revoked token; if the machine is yours, pass the node key that "slipway agent status" shows on it`;
     throw new ControlError('NOT_NOW', 'FINGERPRINT_REQUIRED', message);
   }
 
-  /** Renews the approval of a key that has no configuration yet, so that it follows the revocations so far. */
+  /** Renews the approval of a key that has no configuration yet, so that it overrides earlier revocations. */
   #approveAgain(identity: Identity, binding: Binding, { verifiedAt }: Unconfigured, by: string): NewBinding {
     const unconfigured = unconfiguredOf(binding, this.#options.records.get(identity));
     if (unconfigured === undefined || verifiedAt === undefined) return binding;

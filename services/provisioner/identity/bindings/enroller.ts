@@ -230,26 +230,39 @@ export class Enroller implements RunBindings {
   ): Promise<NewBinding> {
     const unconfigured = unconfiguredOf(current, this.#options.recordOf(node.identity));
     if (unconfigured === undefined) return await this.#complete(current, node, token);
-    const presented = isConfigured ? undefined : namesOfToken(token);
+    const presented = namesOfToken(token);
     const effect = this.#revocationEffect(current, node, presented);
-    if (effect.kind === 'STOPPED') {
+    if (effect.kind !== 'NONE') {
       const claims = await checkToken(this.#options.trust, token, node.identity);
-      if ('kind' in claims) throw new RejectedError(effect);
-      return await this.#replaceToken(current, node, claims);
+      if (effect.kind === 'STOPPED') {
+        if ('kind' in claims) throw new RejectedError(effect);
+        return await this.#replaceToken(current, node, claims, false);
+      }
+      const hasNewToken = current.token !== undefined && current.token !== presented?.fingerprint;
+      if (hasNewToken && !('kind' in claims)) return await this.#replaceToken(current, node, claims, true);
     }
     const completed = await this.#complete(current, node, token);
-    const wasApprovedWhileRunning = isConfigured && current.unusedApproval !== undefined;
-    if (effect.kind === 'OVERRIDDEN' || wasApprovedWhileRunning)
-      return { ...completed, unconfigured: undefined };
-    if (current.unusedApproval === undefined) return completed;
-    return { ...completed, unconfigured: { ...unconfigured, token: unconfigured.token ?? presented } };
+    // Making an override final keeps it from depending on the time of an entry in `revoked_tokens`.
+    const isOverridden = effect.kind === 'OVERRIDDEN' && !effect.hasOtherToken;
+    const isVerifiedAndRunning = isConfigured && unconfigured.verifiedAt !== undefined;
+    if (isOverridden || isVerifiedAndRunning) return { ...completed, unconfigured: undefined };
+    const isRecorded = presented === undefined || presented.fingerprint === completed.token;
+    const otherToken = isRecorded ? unconfigured.token : (unconfigured.token ?? presented);
+    if (completed === current && otherToken === unconfigured.token) return current;
+    return { ...completed, unconfigured: { ...unconfigured, token: otherToken } };
   }
 
-  /** Enrols a stopped machine again, within the limits of its new token and with that token's claims. */
-  async #replaceToken(current: Binding, node: Applicant, claims: ProvisioningClaims): Promise<NewBinding> {
+  /** Replaces a revoked token's claims with a valid token's. Its limits apply unless the machine's key is approved. */
+  async #replaceToken(
+    current: Binding,
+    node: Applicant,
+    claims: ProvisioningClaims,
+    isApproved: boolean,
+  ): Promise<NewBinding> {
     if (claims.joinRule !== undefined) checkTokenRule(this, claims.joinRule, node.identity);
     const proofs = checkProofs(this, undefined, node, claims.joinRule);
-    await this.#admit(node, claims, false);
+    if (isApproved) await spendUse(this.#options.store, claims, node);
+    else await this.#admit(node, claims, false);
     const terms = fromToken(claims, current.provisional ? undefined : current);
     return { ...current, ...proofs, ...terms, unusedApproval: undefined, unconfigured: {} };
   }

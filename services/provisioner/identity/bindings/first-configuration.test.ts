@@ -1,5 +1,6 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { newRunId } from '../../../../shared/model/identity.js';
 import { silentLogger } from '../../../../shared/telemetry/logger.js';
@@ -15,6 +16,7 @@ import { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { NodeRecord, RecordedRun } from '../../model/node-record.js';
 import { Revocations } from '../../operator/revocations.js';
 import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
+import { Adoption } from './adoption.js';
 import { BindingCommands, type BindingCommandsOptions } from './commands.js';
 
 const node = machine('n1', 1);
@@ -70,9 +72,18 @@ describe.each(['the store', 'the file', 'the file by its ID'])('a token that is 
       await clock.advance(1);
     };
     const approve = (by: keyof typeof approvals) => commands.approve(approvals[by], 'eve');
+    /** The machine reports that it runs a configuration, and the record takes its word for the run. */
+    const reportRunning = async (delivery?: { refused?: true }) => {
+      const runId = newRunId();
+      records.set(identity, nodeRecord('n1', { confirmed: { runId, at: clock.now() } }));
+      const deliveries = { list: async () => (delivery ? [{ runId, ...delivery }] : []) };
+      const adoption = new Adoption({ ...keys, deliveries, recordOf: () => records.get(identity) } as never);
+      adoption.consider({ type: 'PROVISIONED', runId, node: { ...node, enrolled: true } } as never);
+      await setImmediate();
+    };
     const leaked = await keys.token({ extensions: { role: 'db' } });
     const gated = await keys.token({ requiresApproval: true });
-    return { ...keys, records, restart: start, revoke, approve, leaked, gated };
+    return { ...keys, records, restart: start, revoke, approve, reportRunning, leaked, gated };
   }
 
   test('takes its machine off the pending list at once, and only the fingerprint then approves it', async () => {
@@ -144,6 +155,40 @@ describe.each(['the store', 'the file', 'the file by its ID'])('a token that is 
       await enroller.enrol(node, leaked);
       return leaked;
     },
+    'only claims to be configured': async ({ enroller, reportRunning, leaked }) => {
+      await enroller.enrol(node, leaked);
+      await reportRunning();
+      return leaked;
+    },
+    "reports its predecessor's run": async ({ enroller, reportRunning, leaked }) => {
+      await enroller.enrol(node, leaked);
+      await reportRunning({ refused: true });
+      return leaked;
+    },
+    'was approved in bulk, and claims to be configured': async ({
+      enroller,
+      approve,
+      reportRunning,
+      gated,
+    }) => {
+      await enroller.enrol(node, gated);
+      await approve('selection');
+      await enroller.enrol(node, gated, true);
+      await reportRunning();
+      return gated;
+    },
+    'was approved despite another revoked token': async ({ enroller, approve, revoke, gated, leaked }) => {
+      await enroller.enrol(node, gated);
+      await revoke(gated);
+      await approve('fingerprint');
+      await enroller.enrol(node, leaked);
+      return leaked;
+    },
+    'enrolled with another token': async ({ enroller, token, leaked }) => {
+      await enroller.enrol(node, await token());
+      await enroller.enrol(node, leaked);
+      return leaked;
+    },
     'enrolled under 0.5.0': async ({ bind, leaked }) => {
       const { fingerprint, forHelperJson } = readProvisioningToken(leaked.reveal());
       await bind(node, { provisional: true, token: fingerprint, claims: forHelperJson });
@@ -185,6 +230,51 @@ describe.each(['the store', 'the file', 'the file by its ID'])('a token that is 
       claimsJson: expect.stringContaining('"role":"web"'),
     });
     expect(await enroller.settle(node)).toBeUndefined();
+  });
+
+  test('loses its claims to a new token that needs approval', async () => {
+    const { enroller, token, leaked, revoke, approve } = await setUp();
+    await enroller.enrol(node, leaked);
+    await revoke(leaked);
+    const next = await token({ requiresApproval: true, extensions: { role: 'web' } });
+    await enroller.enrol(node, next);
+    await approve('fingerprint');
+    expect(await enroller.enrol(node, next)).toMatchObject({
+      claimsJson: expect.stringContaining('"role":"web"'),
+    });
+    await revoke(next);
+    expect(await enroller.settle(node)).toMatchObject(stopped);
+  });
+
+  test('stops the adoption of a machine that was approved earlier', async () => {
+    const { enroller, leaked, revoke, approve } = await setUp();
+    await approve('fingerprint');
+    await revoke(leaked);
+    expect(await enroller.enrol(node, leaked, true)).toMatchObject(stopped);
+  });
+
+  test('is not overridden by an approval of 0.5.0, which may have been made in bulk', async () => {
+    const { enroller, bind, clock, gated, revoke } = await setUp();
+    await revoke(gated);
+    await bind(node, { boundAt: clock.now(), unusedApproval: {} });
+    expect(await enroller.enrol(node, gated)).toMatchObject(stopped);
+  });
+
+  test('does not affect a node that reports a delivery during which the provisioner crashed', async () => {
+    const { enroller, leaked, revoke, reportRunning } = await setUp();
+    await enroller.enrol(node, leaked);
+    await enroller.settle(node);
+    await reportRunning({});
+    await revoke(leaked);
+    expect(await enroller.enrol(node, leaked)).toMatchObject(bound);
+  });
+
+  test('does not affect a running node that was approved by fingerprint after a restore', async () => {
+    const { enroller, leaked, revoke, approve, reportRunning } = await setUp();
+    await approve('fingerprint');
+    await reportRunning();
+    await revoke(leaked);
+    expect(await enroller.enrol(node, leaked)).toMatchObject(bound);
   });
 
   test('does not affect a node that was configured or adopted', async () => {

@@ -10,8 +10,8 @@ import { findRun, type NodeRecord } from '../../model/node-record.js';
 
 export type RevocationEffect =
   | { readonly kind: 'NONE' }
-  /** An operator has approved the machine's key since the revocation. */
-  | { readonly kind: 'OVERRIDDEN' }
+  /** An operator has approved the machine's key since the revocation. `hasOtherToken`: another could still be revoked. */
+  | { readonly kind: 'OVERRIDDEN'; readonly hasOtherToken: boolean }
   | { readonly kind: 'STOPPED'; readonly reason: 'TOKEN_REVOKED'; readonly message: string };
 
 /** `revoked_tokens` cannot list a longer ID. */
@@ -23,12 +23,11 @@ export function unconfiguredOf(binding: Binding, record: NodeRecord | undefined)
   if (hasConfirmedDelivery(binding, record)) return undefined;
   if (binding.unconfigured !== undefined) return binding.unconfigured;
   // Releases up to 0.5.0 wrote only these properties.
-  if (binding.unusedApproval) return { verifiedAt: binding.boundAt };
-  return binding.provisional ? {} : undefined;
+  return binding.unusedApproval || binding.provisional ? {} : undefined;
 }
 
 /**
- * Checks the tokens that the binding records too, so that a machine gains nothing by withholding its token.
+ * Checks the tokens that the binding records too, because a machine can withhold a token that it presented earlier.
  *
  * @param presented the token that the machine has now
  */
@@ -40,12 +39,13 @@ export function revocationEffect(
 ): RevocationEffect {
   const unconfigured = unconfiguredOf(binding, record);
   if (unconfigured === undefined) return { kind: 'NONE' };
-  const found = [unconfigured.token, enrollingToken(binding), presented]
-    .filter((token) => token !== undefined)
-    .flatMap((token) => revocations?.find(token) ?? []);
+  const tokens = [unconfigured.token, enrollingToken(binding), presented].filter(
+    (token) => token !== undefined,
+  );
+  const found = tokens.flatMap((token) => revocations?.find(token) ?? []);
   if (found.length === 0) return { kind: 'NONE' };
   const inForce = found.find(({ at }) => at >= (unconfigured.verifiedAt ?? 0));
-  if (inForce === undefined) return { kind: 'OVERRIDDEN' };
+  if (inForce === undefined) return { kind: 'OVERRIDDEN', hasOtherToken: found.length < tokens.length };
   return { kind: 'STOPPED', reason: 'TOKEN_REVOKED', message: inForce.message };
 }
 

@@ -15,7 +15,8 @@ import { enrolDirectly } from './direct-enrolment.js';
 import type { KeyRefusals } from './key-refusals.js';
 import { hasUse } from './token-uses.js';
 
-export interface ReadmissionOptions extends Omit<AdoptionOptions, 'bindings' | 'isPaused' | 'log'> {
+export interface ReadmissionOptions
+  extends Omit<AdoptionOptions, 'deliveries' | 'bindings' | 'isPaused' | 'log'> {
   readonly bindings: Pick<Bindings, 'get' | 'holds' | 'isFull'>;
   readonly store: KeyedStore;
   readonly trust: TokenTrust;

@@ -85,7 +85,7 @@ export function createBindingWork(
     clock,
     random,
   };
-  const adoption = new Adoption({ ...calls, isPaused, log });
+  const adoption = new Adoption({ ...calls, deliveries, isPaused, log });
   const readmission = new Readmission({
     ...calls,
     store: keyedStore,
