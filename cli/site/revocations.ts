@@ -41,6 +41,9 @@ export interface FoundRevocations extends Revocations {
 /** A site that is down must not hold up its own repair for long. */
 const timeoutMs = 5_000;
 
+const recheckAdvice =
+  '. A revoked admin or token may get a valid successor, so check "slipway operator list" and "slipway token list" once the site runs';
+
 /** Reads every source that is available. Never rejects. */
 export async function readRevocations(
   { sites, connections, token }: RevocationSources,
@@ -69,12 +72,12 @@ export async function readRevocations(
 }
 
 /** Prints a warning for each source that could not be read. */
-export function warnOfUnchecked({ unchecked }: FoundRevocations, { err }: Output): void {
+export function warnOfUnchecked({ unchecked }: FoundRevocations, { err }: Output, advice = ''): void {
   for (const { source, error } of unchecked) {
     const place = source === 'file' ? 'revoked_tokens' : "the provisioner's store";
     // Most of these commands lack these flags, and `operator add` gives --provisioner another meaning.
     const cause = messageOf(error).replace('--provisioner or ', '').replace(' (--timeout)', '');
-    err(`warning: could not check the revocations in ${place}: ${printable(cause)}\n`);
+    err(`warning: could not check the revocations in ${place}: ${printable(cause)}${advice}\n`);
   }
 }
 
@@ -96,7 +99,7 @@ export function siteRevocations(
       token: await readSiteToken(site),
     };
     const found = await readRevocations({ ...own, ...sources }, terminal);
-    warnOfUnchecked(found, terminal);
+    warnOfUnchecked(found, terminal, recheckAdvice);
     return found;
   };
   let loading: Promise<FoundRevocations> | undefined;

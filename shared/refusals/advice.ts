@@ -57,7 +57,7 @@ const adviceByReason = new Map(
     TOKEN_EXHAUSTED: `Give the node a new token, or approve it. ${approve}`,
     TOKEN_INVALID:
       "Check the node's token with slipway token verify. jwt_verify_cert must be the signer's public key",
-    TOKEN_REVOKED: 'Give the node a new token, unless it is meant to be locked out',
+    TOKEN_REVOKED: 'Give the node a new token and restart its agent, unless it is meant to be locked out',
     ...proofAdvice,
   }),
 );

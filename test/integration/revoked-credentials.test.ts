@@ -75,6 +75,7 @@ describe.each(['store', 'file'])('with revocations in the %s', (place) => {
     const { site, token, run, read, add, start, asStayer } = await setUp(place);
     await start();
     expect((await asStayer('operator', 'list', '--site', site)).out).toMatch(/leaver +admin.*revoked/);
+    expect((await run(['operator', 'list', '--site', site])).out).toMatch(/leaver +admin.*revoked/);
     expect(
       await asStayer('token', 'verify', join(site, 'provisioning.jwt'), '--key', join(site, 'site.public')),
     ).toMatchObject({ code: 1, err: expect.stringContaining('REVOKED') });

@@ -3,13 +3,13 @@
 import { messageOf } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { buildCertificatePath, containsAuthority } from '../../../shared/tls/certificate-chain.js';
-import type { ConnectionOptions } from '../../connection/options.js';
+import { type ConnectionOptions, connectionWords } from '../../connection/options.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { table } from '../../presentation/text/table.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { SiteChoice } from '../../site/find.js';
 import { certificatesIn, connectedSite, type Holder, holdersOf } from '../../site/operators.js';
-import { readRevocations } from '../../site/revocations.js';
+import { connectionsTo, readRevocations } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
 
 export type ListOptions = ConnectionOptions & SiteChoice & { readonly json?: true };
@@ -17,7 +17,10 @@ export type ListOptions = ConnectionOptions & SiteChoice & { readonly json?: tru
 /** Needs the site's files or the provisioner, and warns if it has only one of them. */
 export async function listOperators(options: ListOptions, terminal: Terminal): Promise<void> {
   const site = connectedSite(options, terminal);
-  const sources = { sites: site ? [site.directory] : [], connections: () => [options] };
+  // The context's own certificate may be among the revoked ones.
+  const isDefaultConnection = connectionWords(options).length === 0;
+  const fallbacks = () => (site && isDefaultConnection ? connectionsTo(site.directory, terminal) : []);
+  const sources = { sites: site ? [site.directory] : [], connections: () => [options, ...fallbacks()] };
   const { stored, hasKey, unchecked } = await readRevocations(sources, terminal);
   for (const { error } of unchecked) {
     if (site === undefined) throw error;

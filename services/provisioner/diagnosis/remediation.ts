@@ -26,7 +26,7 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   TOKEN_INVALID:
     "Give the node a token for this site, or set jwt_verify_cert to the signer's public key. If the message mentions a seed, jwt_verify_cert holds the private key by mistake. If you did not issue the token, investigate the node",
   TOKEN_REVOKED:
-    'If the node is yours, give it a new token, or verify its node key and run slipway identity approve NAME FINGERPRINT. Otherwise, investigate the machine at that address',
+    'If the node is yours, give it a new token and restart its agent. Otherwise, investigate the machine at that address',
   IDENTITY_NOT_ALLOWED: "Correct the node's identity, or give it a token whose --identity matches",
   TOKEN_EXHAUSTED:
     'Give the node a new token, or verify its node key and run slipway identity approve NAME FINGERPRINT',

@@ -46,6 +46,8 @@ export interface Unconfigured {
   readonly token?: TokenNames | undefined;
   /** When an operator last approved the key by its fingerprint, which overrides earlier revocations. */
   readonly verifiedAt?: number | undefined;
+  /** The fingerprints of the tokens whose revocation that approval is known to override. */
+  readonly overridden?: readonly string[] | undefined;
 }
 
 export interface Retirement {

@@ -49,6 +49,7 @@ export const bindingSchema = z.looseObject({
     .looseObject({
       token: z.looseObject({ fingerprint: z.string(), id: z.string() }).optional(),
       verifiedAt: z.number().optional(),
+      overridden: z.array(z.string()).optional(),
     })
     .optional(),
   rebindUntil: z.number().optional(),

@@ -18,7 +18,7 @@ import { bindingChanged } from './binding-event.js';
 import { asRetired, type Bindings, type NewBinding, type Updated } from './bindings.js';
 import { bindingsLimitMessage } from './enroller.js';
 import type { EnrolmentSwitch } from './enrolment-switch.js';
-import { revocationEffect, unconfiguredOf } from './first-configuration.js';
+import { revocationEffect, unconfiguredOf, withOverride } from './first-configuration.js';
 import type { KeyRefusals, PendingMachine } from './key-refusals.js';
 import type { BindingPublisher } from './publisher.js';
 
@@ -104,7 +104,12 @@ export class BindingCommands {
       const ephemeralMs =
         current === undefined ? this.#options.records.get(identity)?.ephemeralMs : undefined;
       const kept = current?.nodeKey === nodeKey ? current : { claims, ephemeralMs };
-      return { ...kept, ...approved, unconfigured, unusedApproval: { replaced } };
+      return this.#withOverride(identity, {
+        ...kept,
+        ...approved,
+        unconfigured,
+        unusedApproval: { replaced },
+      });
     });
     const { before, after } = updated;
     const host = fleet.hostReader.get(identity);
@@ -143,7 +148,16 @@ export class BindingCommands {
   #approveAgain(identity: Identity, binding: Binding, { verifiedAt }: Unconfigured, by: string): NewBinding {
     const unconfigured = unconfiguredOf(binding, this.#options.records.get(identity));
     if (unconfigured === undefined || verifiedAt === undefined) return binding;
-    return { ...binding, approvedBy: by, unconfigured: { ...unconfigured, verifiedAt } };
+    return this.#withOverride(identity, {
+      ...binding,
+      approvedBy: by,
+      unconfigured: { ...unconfigured, verifiedAt },
+    });
+  }
+
+  #withOverride(identity: Identity, approved: NewBinding): NewBinding {
+    const { tokenRevocations, records } = this.#options;
+    return withOverride(approved, revocationEffect(tokenRevocations, approved, records.get(identity)));
   }
 
   async retire(identity: Identity, by: string): Promise<Updated> {

@@ -36,6 +36,7 @@ import {
   type RevocationEffect,
   revocationEffect,
   unconfiguredOf,
+  withOverride,
 } from './first-configuration.js';
 import { IssuerBackoff } from './issuer-backoff.js';
 import type { KeyRefusals } from './key-refusals.js';
@@ -242,14 +243,12 @@ export class Enroller implements RunBindings {
       if (hasNewToken && !('kind' in claims)) return await this.#replaceToken(current, node, claims, true);
     }
     const completed = await this.#complete(current, node, token);
-    // Making an override final keeps it from depending on the time of an entry in `revoked_tokens`.
-    const isOverridden = effect.kind === 'OVERRIDDEN' && !effect.hasOtherToken;
     const isVerifiedAndRunning = isConfigured && unconfigured.verifiedAt !== undefined;
-    if (isOverridden || isVerifiedAndRunning) return { ...completed, unconfigured: undefined };
+    if (isVerifiedAndRunning) return { ...completed, unconfigured: undefined };
     const isRecorded = presented === undefined || presented.fingerprint === completed.token;
     const otherToken = isRecorded ? unconfigured.token : (unconfigured.token ?? presented);
-    if (completed === current && otherToken === unconfigured.token) return current;
-    return { ...completed, unconfigured: { ...unconfigured, token: otherToken } };
+    if (completed === current && otherToken === unconfigured.token) return withOverride(current, effect);
+    return withOverride({ ...completed, unconfigured: { ...unconfigured, token: otherToken } }, effect);
   }
 
   /** Replaces a revoked token's claims with a valid token's. Its limits apply unless the machine's key is approved. */

@@ -208,8 +208,11 @@ describe.each(['the store', 'the file', 'the file by its ID'])('a token that is 
       expect(await enroller.enrol(node, token)).toMatchObject(stopped);
       await expect(approve('selection')).rejects.toMatchObject({ reason: 'FINGERPRINT_REQUIRED' });
       expect(await approve('fingerprint')).toMatchObject({ overridesRevocation: true });
-      expect(await enroller.enrol(node, token)).toMatchObject(bound);
-      expect(await enroller.settle(node)).toBeUndefined();
+      // The restart gives the file's entries a time after the approval.
+      await site.clock.advance(1);
+      const restarted = (await restart()).enroller;
+      expect(await restarted.enrol(node, token)).toMatchObject(bound);
+      expect(await restarted.settle(node)).toBeUndefined();
     },
   );
 

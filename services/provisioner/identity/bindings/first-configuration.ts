@@ -1,24 +1,29 @@
 // Decides whether a revoked token stops a machine that has its name, but has not received its first configuration.
 
+import { isDeepStrictEqual } from 'node:util';
 import { ignoreErrors } from '../../../../shared/errors.js';
 import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.js';
 import type { TokenNames } from '../../../../shared/trust/revoked-tokens.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import type { Binding, Unconfigured } from '../../model/binding.js';
+import type { Unconfigured } from '../../model/binding.js';
 import { findRun, type NodeRecord } from '../../model/node-record.js';
+import type { NewBinding } from './bindings.js';
 
 export type RevocationEffect =
   | { readonly kind: 'NONE' }
-  /** An operator has approved the machine's key since the revocation. `hasOtherToken`: another could still be revoked. */
-  | { readonly kind: 'OVERRIDDEN'; readonly hasOtherToken: boolean }
+  /** An operator has approved the machine's key since the revocation. */
+  | { readonly kind: 'OVERRIDDEN'; readonly fingerprints: readonly string[] }
   | { readonly kind: 'STOPPED'; readonly reason: 'TOKEN_REVOKED'; readonly message: string };
 
 /** `revoked_tokens` cannot list a longer ID. */
 const maxIdLength = 256;
 
 /** Returns undefined if the machine has received a configuration. */
-export function unconfiguredOf(binding: Binding, record: NodeRecord | undefined): Unconfigured | undefined {
+export function unconfiguredOf(
+  binding: NewBinding,
+  record: NodeRecord | undefined,
+): Unconfigured | undefined {
   // A crash, or a member of 0.5.0, can leave the property set after a delivery.
   if (hasConfirmedDelivery(binding, record)) return undefined;
   if (binding.unconfigured !== undefined) return binding.unconfigured;
@@ -33,7 +38,7 @@ export function unconfiguredOf(binding: Binding, record: NodeRecord | undefined)
  */
 export function revocationEffect(
   revocations: Pick<TokenRevocations, 'find'> | undefined,
-  binding: Binding,
+  binding: NewBinding,
   record: NodeRecord | undefined,
   presented?: TokenNames,
 ): RevocationEffect {
@@ -42,11 +47,23 @@ export function revocationEffect(
   const tokens = [unconfigured.token, enrollingToken(binding), presented].filter(
     (token) => token !== undefined,
   );
-  const found = tokens.flatMap((token) => revocations?.find(token) ?? []);
-  if (found.length === 0) return { kind: 'NONE' };
-  const inForce = found.find(({ at }) => at >= (unconfigured.verifiedAt ?? 0));
-  if (inForce === undefined) return { kind: 'OVERRIDDEN', hasOtherToken: found.length < tokens.length };
-  return { kind: 'STOPPED', reason: 'TOKEN_REVOKED', message: inForce.message };
+  const { verifiedAt = 0, overridden = [] } = unconfigured;
+  const fingerprints = new Set<string>();
+  for (const token of tokens) {
+    const revocation = revocations?.find(token);
+    if (revocation === undefined) continue;
+    if (revocation.at >= verifiedAt && !overridden.includes(token.fingerprint))
+      return { kind: 'STOPPED', reason: 'TOKEN_REVOKED', message: revocation.message };
+    fingerprints.add(token.fingerprint);
+  }
+  return fingerprints.size === 0 ? { kind: 'NONE' } : { kind: 'OVERRIDDEN', fingerprints: [...fingerprints] };
+}
+
+/** Records an override in the binding, because an entry of `revoked_tokens` can get a later time at the next start. */
+export function withOverride(binding: NewBinding, effect: RevocationEffect): NewBinding {
+  if (effect.kind !== 'OVERRIDDEN') return binding;
+  if (isDeepStrictEqual(binding.unconfigured?.overridden, effect.fingerprints)) return binding;
+  return { ...binding, unconfigured: { ...binding.unconfigured, overridden: effect.fingerprints } };
 }
 
 /** Does not verify the token, so the result may only be used to refuse its holder. */
@@ -58,13 +75,13 @@ export function namesOfToken(token: Secret | undefined): TokenNames | undefined 
   return { fingerprint: claims.fingerprint, id: isListable ? claims.id : '' };
 }
 
-function enrollingToken({ token, claims = '{}' }: Binding): TokenNames | undefined {
+function enrollingToken({ token, claims = '{}' }: NewBinding): TokenNames | undefined {
   if (token === undefined) return undefined;
   return { fingerprint: token, id: String(ignoreErrors(() => JSON.parse(claims).jti) ?? '') };
 }
 
 /** A confirmation alone can be the node's own claim, so the record must also have the run. */
-function hasConfirmedDelivery({ boundAt = 0 }: Binding, record: NodeRecord | undefined): boolean {
+function hasConfirmedDelivery({ boundAt = 0 }: NewBinding, record: NodeRecord | undefined): boolean {
   if (record?.confirmed === undefined) return false;
   const run = findRun(record, record.confirmed.runId);
   return Boolean(run?.configurationDigest) && (run?.endedAt ?? 0) > boundAt;
