@@ -8,6 +8,7 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
+import { sharedStack } from '../support/e2e/workspace.js';
 import { slipway, testFolder } from '../support/fakes/fake-terminal.js';
 import { launchChromium } from './chromium.js';
 import { startSite, startUi } from './support.js';
@@ -42,10 +43,11 @@ function post(url: string, body: unknown, headers: Record<string, string> = {}):
   );
 }
 
+const site = sharedStack({ nodes: 0 });
 const pause = { action: 'pause', message: '' };
 
 test("refuses a foreign Host, a foreign Origin, a missing token and a viewer's actions", async () => {
-  const { stack } = await startSite();
+  const stack = site();
   const { url } = await startUi(stack);
   const { origin, port, hostname } = new URL(url);
   expect(hostname).toBe('127.0.0.1');
@@ -86,7 +88,7 @@ test("refuses a foreign Host, a foreign Origin, a missing token and a viewer's a
 });
 
 test('answers bad input with its cause', async () => {
-  const ui = await startUi((await startSite()).stack);
+  const ui = await startUi(site());
   const { url } = ui;
   const cases: [Promise<Reply>, number, string][] = [
     [send(`${url}api/nodes?state=faild`), 400, 'expected one of WAITING'],
@@ -246,7 +248,7 @@ const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
 );
 
 test.skipIf(!hasIpv6)('listens on IPv6 loopback, with the token in the URL', async () => {
-  const { url } = await startUi((await startSite()).stack, 'operator', ['--listen', '[::1]']);
+  const { url } = await startUi(site(), 'operator', ['--listen', '[::1]']);
   expect(url).toMatch(/^http:\/\/\[::1\]:\d+\/[0-9a-f]{32}\/$/);
   expect((await post(url, pause)).status).toBe(200);
   expect((await send(new URL('/', url).href)).status).toBe(401);

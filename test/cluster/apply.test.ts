@@ -170,7 +170,10 @@ function marked(mark: string, kibibytes = 1): Record<string, string> {
   };
 }
 
-test('one of two concurrent applies wins, and none while the members differ', { timeout }, async () => {
+test('one of two concurrent applies wins, and none while the members differ', {
+  tags: 'extended',
+  timeout,
+}, async () => {
   const { site, admin, members, at, start, balanced, revisionAt } = await startCluster();
   const other = await Admin.add(site, 'ops-2');
   admin.write(marked('first'));
@@ -203,6 +206,7 @@ test('one of two concurrent applies wins, and none while the members differ', { 
 });
 
 test("reviews a node with its owner's secrets, and asks again if one appears after the review", {
+  tags: 'extended',
   timeout,
 }, async () => {
   const { site, admin, members, at, start, balanced } = await startCluster();

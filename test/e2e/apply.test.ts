@@ -164,7 +164,10 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   }
 });
 
-test('a secret neither hides a broken template nor makes a good revision look bad', { timeout }, async () => {
+test('a secret neither hides a broken template nor makes a good revision look bad', {
+  tags: 'extended',
+  timeout,
+}, async () => {
   const { site, admin } = await startSite();
   const secret = site.path('secrets/motd');
   writeFileSync(secret, 'good', { mode: 0o600 });
@@ -192,6 +195,7 @@ test('a secret neither hides a broken template nor makes a good revision look ba
 });
 
 test('an undo stops the rollout of the bad revision, and a stale review publishes nothing', {
+  tags: 'extended',
   timeout,
 }, async () => {
   const { site, admin } = await startSite();
@@ -235,6 +239,7 @@ test('an undo stops the rollout of the bad revision, and a stale review publishe
 });
 
 test('the switch changes no node in either direction, and nodes renew without a revision', {
+  tags: 'extended',
   timeout,
 }, async () => {
   const { site, admin } = await startSite([]);
@@ -272,7 +277,10 @@ test('the switch changes no node in either direction, and nodes renew without a 
   expect([site.helperCalls('n1.test'), (await site.events('NODE_CONFIRMED')).length]).toEqual([[], 1]);
 });
 
-test('a restore brings the history back, and asks for apply before the site opens', { timeout }, async () => {
+test('a restore brings the history back, and asks for apply before the site opens', {
+  tags: 'extended',
+  timeout,
+}, async () => {
   const { site, admin } = await startSite();
   const { revision: first } = await admin.apply();
   const machines = await startNodes(site, 1);

@@ -110,7 +110,9 @@ describe('a configured node', { concurrent: true }, () => {
       expect(await site.record(identity)).toMatchObject({ state: 'CONFIRMED' });
     });
 
-    test(`${route}: renews only its credentials, without its token`, async ({ expect }) => {
+    test(`${route}: renews only its credentials, without its token`, { tags: 'extended' }, async ({
+      expect,
+    }) => {
       const identity = `renew.${route}`;
       const token = await site.token(identity, ['--uses', '1']);
       const node = await provisioned(

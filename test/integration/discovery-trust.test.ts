@@ -397,7 +397,9 @@ describe('an impostor with a valid token and the identity of a live node', () =>
     expect(watch.summaries).toHaveLength(3);
   });
 
-  it('cannot keep the lease alive by answering probes with the boot ID but another certificate', async () => {
+  it('cannot keep the lease alive by answering probes with the boot ID but another certificate', {
+    tags: 'extended',
+  }, async () => {
     const { watch, token, victim, node, reporter } = await fleet();
     // The node stops, and another agent at its address returns the same identity and boot ID.
     await victim.agent.stop(0);

@@ -374,7 +374,7 @@ describe('a backup', () => {
   });
 });
 
-describe('the Compose project', () => {
+describe('the Compose project', { tags: 'extended' }, () => {
   function namesOf(site: string) {
     const env = existsSync(join(site, '.env')) ? readFileSync(join(site, '.env'), 'utf8') : '';
     const { name, volumes } = parse(readFileSync(join(site, 'docker-compose.yml'), 'utf8'));

@@ -145,7 +145,9 @@ describe('a site with a join rule', { timeout: 180_000 }, () => {
     await machine.stop();
   });
 
-  test('keeps the claims in a backup, and approves a later node only with its JWT', async () => {
+  test('keeps the claims in a backup, and approves a later node only with its JWT', {
+    tags: 'extended',
+  }, async () => {
     const early = await boot('i-early', valid('i-early'));
     await site.confirmed(early.identity);
     await early.stop();

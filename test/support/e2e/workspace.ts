@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
+import { afterAll, beforeAll, onTestFinished } from 'vitest';
 import type { StackOptions } from '../../../cli/demo/launch/configuration.js';
 import { Stack } from '../../../cli/demo/launch/stack.js';
 import { projectRoot } from '../../../cli/files/project-root.js';
@@ -28,6 +28,23 @@ export function exampleHelper(name: string, env: Readonly<Record<string, string>
 /** Prepares a stack with the settings of `slipway init`. */
 export function prepareStack(options: Omit<InitStackOptions, 'directory'>): Promise<Stack> {
   return forThisTest((directory) => prepareInitStack({ directory, ...options }));
+}
+
+/** Starts discovery and the provisioner once for the enclosing file or suite. Call the result inside a test. */
+export function sharedStack(options: Omit<InitStackOptions, 'directory'>): () => Stack {
+  let directory: string;
+  let stack: Stack;
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), 'slipway-e2e-'));
+    stack = await prepareInitStack({ directory, ...options });
+    await stack.start('discovery');
+    await stack.start('provisioner');
+  });
+  afterAll(async () => {
+    await stack?.endAll();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  return () => stack;
 }
 
 /** Prepares a stack with the services' own defaults: dialled nodes without node keys, and a helper. TLS is optional. */

@@ -35,10 +35,10 @@ export function describeFindings(createStore: () => Promise<Store>): void {
 
   describe('of one node among others', { concurrent: true }, () => {
     cases.filter(({ isExclusive }) => !isExclusive).forEach(define);
-    defineScenarios(() => scene);
+    describe('in a scenario', { tags: 'extended' }, () => defineScenarios(() => scene));
   });
 
-  describe('that need the whole site', () => {
+  describe('that need the whole site', { tags: 'extended' }, () => {
     cases.filter(({ isExclusive }) => isExclusive).forEach(define);
   });
 }
