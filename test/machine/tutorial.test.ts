@@ -111,6 +111,7 @@ test('nginx serves through three renewals, and an edit arrives only with an upda
 });
 
 test('with no command run on it, the web machine gains a service, follows the site and upgrades its agent', {
+  tags: 'extended',
   timeout: 900_000,
 }, async () => {
   const profiles = parse(await site.run(`cat ${profilesFile}`));

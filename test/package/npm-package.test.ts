@@ -91,8 +91,9 @@ for (const { source, spec, tags } of [
       expectLightImport(project, run));
 
     if (source === 'the tarball')
-      test('lets a strict TypeScript program receive every event across kills', () =>
-        expectEveryEvent(project, run));
+      test('lets a strict TypeScript program receive every event across kills', { tags: 'extended' }, () =>
+        expectEveryEvent(project, run),
+      );
 
     test('gives a global command with --global', { tags: 'extended' }, async () => {
       const prefix = mkdtempSync(join(workspace, 'prefix-'));
