@@ -45,7 +45,9 @@ function runSuite(command: Command, isGate: boolean): ReturnType<Part['run']> {
   const report = join(folder, 'report.json');
   const times = join(folder, 'times.json');
   try {
-    const filter = isGate ? [...readGate().map(({ file }) => file), '--tags-filter', `!${extendedTag}`] : [];
+    const filter = isGate
+      ? [...readGate().map(({ file }) => file), '--tags-filter', `!${extendedTag}`, '--passWithNoTests']
+      : [];
     const reporters = ['default', 'json', './test/check/file-times.ts'].map((name) => `--reporter=${name}`);
     const env = { ...process.env, FILE_TIMES_REPORT: times };
     const ok = succeeds([...command, ...filter, ...reporters, `--outputFile.json=${report}`], env);

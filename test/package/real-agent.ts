@@ -25,6 +25,7 @@ export async function expectProvisionedAgent(command: string): Promise<void> {
   }
 
   const fleet = () => slipway('fleet', '--json', '--provisioner', `127.0.0.1:${ports['7420']}`);
-  await expect.poll(fleet, { interval: 500, timeout: 120_000 }).toContain('NODE_STATE_CONFIRMED');
+  const state = async () => JSON.parse(await fleet()).records[0]?.state;
+  await expect.poll(state, { interval: 500, timeout: 120_000 }).toBe('NODE_STATE_CONFIRMED');
   expect(readFileSync(join(home, 'site/node/hello.txt'), 'utf8')).toContain('was provisioned by Slipway');
 }
