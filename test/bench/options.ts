@@ -265,7 +265,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 /** Flags that apply only to some benchmarks. The other benchmarks reject them instead of ignoring them. */
 const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
   nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload', 'cluster', 'site', 'cost', 'fleet'],
-  rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers', 'cluster', 'site', 'cost'],
+  rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers', 'cluster', 'site', 'cost', 'startup'],
   sizes: ['watch', 'subscribers', 'registry', 'growth', 'scale', 'dashboard'],
   outage: ['overload'],
   steady: ['overload', 'fleet'],
