@@ -812,7 +812,14 @@ export interface RunFinished {
     | string
     | undefined;
   /** The revision of the profiles. Set together with `profile`. */
-  revision?: string | undefined;
+  revision?:
+    | string
+    | undefined;
+  /**
+   * A code that is more exact than `outcome` and `reason`, such as NO_PROFILE for a deferral. Not set if there is none.
+   * docs/reference/outcomes-and-errors.md lists the codes.
+   */
+  cause?: string | undefined;
 }
 
 /** A node reported that it started with the configuration of a run. Emitted once per run. */
@@ -3768,6 +3775,7 @@ function createBaseRunFinished(): RunFinished {
     incomplete: undefined,
     profile: undefined,
     revision: undefined,
+    cause: undefined,
   };
 }
 
@@ -3817,6 +3825,9 @@ export const RunFinished: MessageFns<RunFinished> = {
     }
     if (message.revision !== undefined) {
       writer.uint32(122).string(message.revision);
+    }
+    if (message.cause !== undefined) {
+      writer.uint32(130).string(message.cause);
     }
     return writer;
   },
@@ -3954,6 +3965,14 @@ export const RunFinished: MessageFns<RunFinished> = {
             message.revision = reader.string();
             continue;
           }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.cause = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3988,6 +4007,7 @@ export const RunFinished: MessageFns<RunFinished> = {
     message.incomplete = object.incomplete ?? undefined;
     message.profile = object.profile ?? undefined;
     message.revision = object.revision ?? undefined;
+    message.cause = object.cause ?? undefined;
     return message;
   },
 };

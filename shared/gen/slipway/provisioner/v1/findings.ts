@@ -61,7 +61,11 @@ export interface Finding {
   /** The reason of the underlying failure, such as ACTIVATION_FAILED. Empty if there is none. */
   reason: string;
   /** When the cause began. Not set if that is unknown. */
-  since: Date | undefined;
+  since:
+    | Date
+    | undefined;
+  /** The fingerprint of the node key of a refused machine, if the finding explains that machine's refusals. */
+  nodeKey?: string | undefined;
 }
 
 /** The nodes that have a finding with one code. */
@@ -103,7 +107,16 @@ export interface HealthCounts {
 }
 
 function createBaseFinding(): Finding {
-  return { code: "", severity: "", cause: "", details: "", advice: "", reason: "", since: undefined };
+  return {
+    code: "",
+    severity: "",
+    cause: "",
+    details: "",
+    advice: "",
+    reason: "",
+    since: undefined,
+    nodeKey: undefined,
+  };
 }
 
 export const Finding: MessageFns<Finding> = {
@@ -128,6 +141,9 @@ export const Finding: MessageFns<Finding> = {
     }
     if (message.since !== undefined) {
       Timestamp.encode(toTimestamp(message.since), writer.uint32(58).fork()).join();
+    }
+    if (message.nodeKey !== undefined) {
+      writer.uint32(66).string(message.nodeKey);
     }
     return writer;
   },
@@ -201,6 +217,14 @@ export const Finding: MessageFns<Finding> = {
             message.since = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.nodeKey = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -225,6 +249,7 @@ export const Finding: MessageFns<Finding> = {
     message.advice = object.advice ?? "";
     message.reason = object.reason ?? "";
     message.since = object.since ?? undefined;
+    message.nodeKey = object.nodeKey ?? undefined;
     return message;
   },
 };

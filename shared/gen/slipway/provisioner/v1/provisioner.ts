@@ -573,8 +573,13 @@ export interface Wait {
   until:
     | Date
     | undefined;
-  /** A human-readable explanation, with a suggested action if there is one. */
+  /**
+   * A human-readable explanation, with a suggested action if there is one. The first wait's also explains the node's most
+   * urgent finding, for a caller that does not show findings.
+   */
   message: string;
+  /** The part of `message` that describes only the wait. Not set if `cause` says it all. */
+  details?: string | undefined;
 }
 
 /** A run: one attempt to provision one host. */
@@ -624,7 +629,15 @@ export interface Run {
    * For CONFIRMATION_ACTIVATION_FAILED: the node's description of the failure, followed by the end of the
    * hook's output. It may contain line breaks and control characters, and may be shortened in older runs.
    */
-  activationMessage?: string | undefined;
+  activationMessage?:
+    | string
+    | undefined;
+  /** For CONFIRMATION_ACTIVATION_FAILED: ACTIVATION_FAILED, or ROLLBACK_FAILED if the rollback failed too. */
+  activationReason?:
+    | string
+    | undefined;
+  /** As in RunFinished. */
+  cause?: string | undefined;
 }
 
 /** The request for Pause. */
@@ -3504,7 +3517,7 @@ export const NodeProblem: MessageFns<NodeProblem> = {
 };
 
 function createBaseWait(): Wait {
-  return { cause: 0, until: undefined, message: "" };
+  return { cause: 0, until: undefined, message: "", details: undefined };
 }
 
 export const Wait: MessageFns<Wait> = {
@@ -3517,6 +3530,9 @@ export const Wait: MessageFns<Wait> = {
     }
     if (message.message !== undefined && message.message !== "") {
       writer.uint32(26).string(message.message);
+    }
+    if (message.details !== undefined) {
+      writer.uint32(34).string(message.details);
     }
     return writer;
   },
@@ -3558,6 +3574,14 @@ export const Wait: MessageFns<Wait> = {
             message.message = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.details = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3578,6 +3602,7 @@ export const Wait: MessageFns<Wait> = {
     message.cause = object.cause ?? 0;
     message.until = object.until ?? undefined;
     message.message = object.message ?? "";
+    message.details = object.details ?? undefined;
     return message;
   },
 };
@@ -3598,6 +3623,8 @@ function createBaseRun(): Run {
     confirmationAt: undefined,
     earlier: false,
     activationMessage: undefined,
+    activationReason: undefined,
+    cause: undefined,
   };
 }
 
@@ -3647,6 +3674,12 @@ export const Run: MessageFns<Run> = {
     }
     if (message.activationMessage !== undefined) {
       writer.uint32(114).string(message.activationMessage);
+    }
+    if (message.activationReason !== undefined) {
+      writer.uint32(122).string(message.activationReason);
+    }
+    if (message.cause !== undefined) {
+      writer.uint32(130).string(message.cause);
     }
     return writer;
   },
@@ -3776,6 +3809,22 @@ export const Run: MessageFns<Run> = {
             message.activationMessage = reader.string();
             continue;
           }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.activationReason = reader.string();
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.cause = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3809,6 +3858,8 @@ export const Run: MessageFns<Run> = {
     message.confirmationAt = object.confirmationAt ?? undefined;
     message.earlier = object.earlier ?? false;
     message.activationMessage = object.activationMessage ?? undefined;
+    message.activationReason = object.activationReason ?? undefined;
+    message.cause = object.cause ?? undefined;
     return message;
   },
 };

@@ -823,7 +823,14 @@ export interface RunFinished {
     | string
     | undefined;
   /** The revision of the profiles. Set together with `profile`. */
-  revision?: string | undefined;
+  revision?:
+    | string
+    | undefined;
+  /**
+   * A code that is more exact than `outcome` and `reason`, such as NO_PROFILE for a deferral. Not set if there is none.
+   * docs/reference/outcomes-and-errors.md lists the codes.
+   */
+  cause?: string | undefined;
 }
 
 /** A node reported that it started with the configuration of a run. Emitted once per run. */

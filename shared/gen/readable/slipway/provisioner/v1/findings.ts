@@ -55,7 +55,11 @@ export interface Finding {
   /** The reason of the underlying failure, such as ACTIVATION_FAILED. Empty if there is none. */
   reason: string;
   /** When the cause began. Not set if that is unknown. */
-  since?: Date | undefined;
+  since?:
+    | Date
+    | undefined;
+  /** The fingerprint of the node key of a refused machine, if the finding explains that machine's refusals. */
+  nodeKey?: string | undefined;
 }
 
 /** The nodes that have a finding with one code. */

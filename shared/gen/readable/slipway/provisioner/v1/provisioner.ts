@@ -555,8 +555,13 @@ export interface Wait {
   until?:
     | Date
     | undefined;
-  /** A human-readable explanation, with a suggested action if there is one. */
+  /**
+   * A human-readable explanation, with a suggested action if there is one. The first wait's also explains the node's most
+   * urgent finding, for a caller that does not show findings.
+   */
   message: string;
+  /** The part of `message` that describes only the wait. Not set if `cause` says it all. */
+  details?: string | undefined;
 }
 
 /** A run: one attempt to provision one host. */
@@ -606,7 +611,15 @@ export interface Run {
    * For CONFIRMATION_ACTIVATION_FAILED: the node's description of the failure, followed by the end of the
    * hook's output. It may contain line breaks and control characters, and may be shortened in older runs.
    */
-  activationMessage?: string | undefined;
+  activationMessage?:
+    | string
+    | undefined;
+  /** For CONFIRMATION_ACTIVATION_FAILED: ACTIVATION_FAILED, or ROLLBACK_FAILED if the rollback failed too. */
+  activationReason?:
+    | string
+    | undefined;
+  /** As in RunFinished. */
+  cause?: string | undefined;
 }
 
 /** The request for Pause. */
