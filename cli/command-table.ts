@@ -40,7 +40,7 @@ export const commandTable: readonly CommandGroup[] = [
       ),
       entry(
         'fleet',
-        'List every node with its health and findings',
+        'List every node with its health and its main problem',
         async () => (await import('./commands/fleet/command.js')).defineFleet,
       ),
       entry(

@@ -12,6 +12,8 @@ export interface Terminal {
   drained(): Promise<void> | undefined;
   /** Writes notices and errors to standard error. */
   err(text: string): void;
+  /** Set by a command that repeats its checks, so that {@link warnOnce} prints each warning once. */
+  readonly shownWarnings?: Set<string>;
   /** Reads all of standard input. Throws a TextFileError if it has more than `maxBytes`. */
   readInput(maxBytes: number, options: TextOptions): Promise<string>;
   /** Returns standard input as a stream, for input that need not fit in memory. */
@@ -32,6 +34,13 @@ export interface Terminal {
   readonly deferStop?: () => AbortSignal | undefined;
   /** Runs a service, which exits the process when it stops. */
   runService(name: ServiceName, flags: readonly string[]): Promise<void>;
+}
+
+/** Prints a warning, unless it is among the terminal's `shownWarnings`. */
+export function warnOnce(terminal: Pick<Terminal, 'err' | 'shownWarnings'>, text: string): void {
+  if (terminal.shownWarnings?.has(text)) return;
+  terminal.shownWarnings?.add(text);
+  terminal.err(`warning: ${text}\n`);
 }
 
 /** The services that the CLI can run. */

@@ -1,6 +1,6 @@
 // Implements the public client on top of the transport.
 
-import { maxTimerMs } from '../shared/async/clock.js';
+import { maxTimerMs, systemClock } from '../shared/async/clock.js';
 import { suggestion } from '../shared/config/nearest.js';
 import type { ListNodeRecordsResponse } from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 import type { ListIdentitiesResponse } from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
@@ -39,6 +39,7 @@ import { describeCallFailure } from '../shared/grpc/client/describe-failure.js';
 import { RpcError, statusName } from '../shared/grpc/errors.js';
 import { toDuration } from '../shared/grpc/time.js';
 import type { Client, ConnectOptions } from './api.js';
+import { whenAssessed } from './assessment.js';
 import { certificateAdvice, isServiceUnverified } from './certificate-failure.js';
 import { readableItem, subscribe, wireEventFilter } from './events.js';
 import { ignoredFields, ignoredFilter, ignoredOrder } from './ignored-filter.js';
@@ -125,10 +126,14 @@ export function connect(options: ConnectOptions = {}): Client {
     wireFilter(filter, NodeFilter.create(), { states: NodeState, health: NodeHealth });
   const filtered = async <Readable extends Pick<ListNodeRecordsResponse, 'appliedFilters'>>(
     filter: NodeFilter,
-    pending: Promise<Readable>,
+    fetch: () => Promise<Readable>,
     check = ignoredFilter,
   ) => {
-    const response = await pending;
+    const response = await whenAssessed(fetch, {
+      poll: () => wireCall(fleet.getFleetHealth, { filter: undefined }),
+      toError: (message) => new SlipwayError('UNAVAILABLE', message, { reason: 'ASSESSMENT_STALLED' }),
+      clock: systemClock,
+    });
     const problem = check(filter, response);
     if (problem !== undefined) throw new SlipwayError('UNIMPLEMENTED', problem);
     return response;
@@ -182,7 +187,7 @@ export function connect(options: ConnectOptions = {}): Client {
       if (typeof descending !== 'boolean') throw new SettingsError('descending must be true or false');
       const request = { pageSize, filter: nodeFilter(filter), order: NodeOrder[order], descending };
       const pages = pagesOf<ListNodeRecordsResponse>((pageToken) =>
-        filtered(request.filter, call(fleet.listNodeRecords, { ...request, pageToken })),
+        filtered(request.filter, () => call(fleet.listNodeRecords, { ...request, pageToken })),
       );
       for await (const page of pages) {
         const problem = ignoredOrder(request, page);
@@ -198,7 +203,7 @@ export function connect(options: ConnectOptions = {}): Client {
       checkOptions('plan', options);
       const request = { ...options, pageSize, filter: nodeFilter(filter) };
       const pages = pagesOf<PlanNodesResponse>((pageToken) =>
-        filtered(request.filter, call(plans.planNodes, { ...request, pageToken }, slow), ignoredFields),
+        filtered(request.filter, () => call(plans.planNodes, { ...request, pageToken }, slow), ignoredFields),
       );
       for await (const { nodes, revision } of pages) yield* nodes.map((node) => ({ ...node, revision }));
     },
@@ -207,7 +212,7 @@ export function connect(options: ConnectOptions = {}): Client {
       const pages = pagesOf<ListProfileInputsResponse>((pageToken) =>
         filtered(
           request.filter,
-          call(inspection.listProfileInputs, { ...request, pageToken }),
+          () => call(inspection.listProfileInputs, { ...request, pageToken }),
           ignoredFields,
         ),
       );
@@ -272,7 +277,7 @@ export function connect(options: ConnectOptions = {}): Client {
     status: () => call(provisioner.getStatus, {}),
     async totals(given) {
       const filter = nodeFilter(given);
-      return await filtered(filter, call(fleet.getFleetTotals, { filter }));
+      return await filtered(filter, () => call(fleet.getFleetTotals, { filter }));
     },
     health: async (given) => await call(fleet.getFleetHealth, { filter: nodeFilter(given) }),
     host: (identity) => call(provisioner.getHost, { identity }),

@@ -32,3 +32,11 @@ export function counted(amount: number, noun: string): string {
 export function snakeCase(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
+
+/** Joins the non-empty sentences with full stops. The result has no final full stop. */
+export function joinSentences(...sentences: readonly (string | undefined)[]): string {
+  return sentences
+    .filter((sentence) => sentence !== undefined && sentence !== '')
+    .map((sentence) => sentence?.replace(/\.$/, ''))
+    .join('. ');
+}

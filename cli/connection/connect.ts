@@ -11,7 +11,9 @@ import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/
 import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import type { FilterOptions } from '../options/node-filter.js';
 import type { Terminal } from '../terminal.js';
+import { awaitingAssessment } from './assessment.js';
 import { toCommandError } from './failure.js';
 import { type ConnectionOptions, flagOf, type Peer, resolveTarget, type Target } from './options.js';
 
@@ -22,6 +24,12 @@ export interface Connection<Service> {
   readonly transport: Transport;
   /** Makes a unary call, by default with the `--timeout` deadline. Throws CommandError if it fails. */
   call<Req, Res>(method: Method<Req, Res>, request: NoInfer<Req>, timeoutMs?: number): Promise<Res>;
+}
+
+/** With --health or --finding, each call waits until its selection is complete. */
+interface SelectionOptions extends Pick<FilterOptions, 'health' | 'finding'> {
+  /** Set by a view that says itself if its result is incomplete. */
+  readonly allowIncomplete?: boolean;
 }
 
 // Each function calls `use` with a connection to one service, and then closes the connection.
@@ -39,7 +47,7 @@ export const withRefusals = {
 
 function connector<Service>(client: Service, peer: Peer) {
   return async <T>(
-    options: ConnectionOptions,
+    options: ConnectionOptions & SelectionOptions,
     terminal: Pick<Terminal, 'env' | 'err'>,
     use: (connection: Connection<Service>) => Promise<T>,
   ): Promise<T> => {
@@ -50,8 +58,14 @@ function connector<Service>(client: Service, peer: Peer) {
       transport.call(method, request, timeoutMs).catch((error: unknown) => {
         throw error instanceof RpcError ? toCommandError(error, { ...target, timeoutMs }) : error;
       });
+    const waits = (options.health ?? options.finding) !== undefined && !options.allowIncomplete;
     try {
-      return await use({ client, target, transport, call });
+      return await use({
+        client,
+        target,
+        transport,
+        call: waits ? awaitingAssessment(call, terminal) : call,
+      });
     } finally {
       transport.close();
     }

@@ -1,6 +1,9 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { RpcError } from '../../shared/grpc/errors.js';
+import { EventFilter } from '../../shared/gen/slipway/provisioner/v1/events.js';
+import { NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { invalidField, RpcError } from '../../shared/grpc/errors.js';
+import { snakeCase } from '../../shared/text.js';
 import { toCommandError } from './failure.js';
 import type { Target } from './options.js';
 
@@ -40,4 +43,23 @@ test.each([
 ])('answers "%s" with "%s" instead of the address option', (cause, advice) => {
   const message = messageFor({}, new RpcError(status.UNAVAILABLE, cause));
   expect([message.includes(advice), message.includes('--provisioner')]).toEqual([true, false]);
+});
+
+test.each([
+  ['filter.findings.0', '--finding'],
+  ['filter.data.12.column', '--data'],
+  ['identity_prefix', '--prefix'],
+  ['page_token', 'page_token'],
+])('reports the invalid field %s as %s', (field, name) => {
+  expect(messageFor({}, invalidField(field, 'is \u001b'))).toBe(`${name}: is \\u{1b}`);
+});
+
+test('has a name for every field of the filters', () => {
+  for (const field of Object.keys({ ...NodeFilter.create(), ...EventFilter.create() }))
+    expect(messageFor({}, invalidField(`filter.${snakeCase(field)}`, 'is wrong'))).not.toContain('filter.');
+});
+
+test('advises no flag to a command that lacks it', () => {
+  expect(messageFor({ hasFlags: false })).toMatch(/set SLIPWAY_PROVISIONER$/);
+  expect(messageFor({ hasFlags: false }, new RpcError(status.DEADLINE_EXCEEDED, ''))).toMatch(/within 5ms$/);
 });

@@ -7,7 +7,7 @@ import type {
 import { obstacleOf } from '../../shared/grpc/obstacle.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError } from '../command-error.js';
-import type { Terminal } from '../terminal.js';
+import { type Terminal, warnOnce } from '../terminal.js';
 import type { Connection } from './connect.js';
 
 /** Returns a warning for a request that has succeeded but needs a run. A failed status call gives none. */
@@ -27,9 +27,9 @@ export async function obstacleWarning(
 /** Prints the {@link obstacleWarning}, if there is one. */
 export async function warnAboutObstacle(
   { client, call }: Connection<ProvisionerServiceService>,
-  terminal: Pick<Terminal, 'err'>,
+  terminal: Pick<Terminal, 'err' | 'shownWarnings'>,
   forUpdates = false,
 ): Promise<void> {
   const warning = await obstacleWarning(call(client.getStatus, {}), forUpdates);
-  if (warning !== undefined) terminal.err(`warning: ${warning}\n`);
+  if (warning !== undefined) warnOnce(terminal, warning);
 }

@@ -20,10 +20,12 @@ export type { Peer };
 export interface ConnectionOptions extends GivenSettings {
   /** Milliseconds. */
   readonly timeout: number;
+  /** False if errors must not advise the address flag or --timeout. */
+  readonly hasFlags?: boolean | undefined;
 }
 
 /** The resolved connection settings for one service. */
-export interface Target extends Settings {
+export interface Target extends Settings, Pick<ConnectionOptions, 'hasFlags'> {
   readonly timeoutMs: number;
 }
 
@@ -58,6 +60,7 @@ export function resolveTarget(
   return {
     ...resolveSettings(peer, { given: options, env, nameOf: flagOf, warn }),
     timeoutMs: options.timeout,
+    hasFlags: options.hasFlags,
   };
 }
 

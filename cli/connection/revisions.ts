@@ -40,7 +40,7 @@ export function withRevisions(
 /**
  * Returns the latest publication of a revision.
  *
- * @param typed an ID or its beginning, also in the form that `slipway status` shows; undefined for the current revision
+ * @param typed an ID or its beginning, with or without the digest of the secrets; undefined for the current revision
  * @throws CommandError
  */
 export async function findRevision({ call }: Caller, typed: string | undefined): Promise<Revision> {
@@ -58,7 +58,9 @@ export async function findRevision({ call }: Caller, typed: string | undefined):
     throw new CommandError(message, { exitCode: exitCodes.notFound });
   }
   if (typed !== undefined && others.some(({ id }) => id !== first.id))
-    throw new UsageError(`several revisions start with ${quote(prefix)}; ${advice}`);
+    throw new UsageError(
+      `several revisions start with ${quote(prefix)}; "slipway profiles history --json" lists their full IDs`,
+    );
   return first;
 }
 

@@ -140,7 +140,7 @@ export function addFilterOptions(command: Command): Command {
  * Parses filters that do not come from a command line.
  *
  * @param argumentsOf returns the argument of each use of a flag
- * @throws InvalidArgumentError whose message names the flag and its argument
+ * @throws InvalidArgumentError whose message names the flag
  */
 export function parseFilters(argumentsOf: (flag: string) => readonly string[]): FilterOptions {
   const options: Record<string, unknown> = {};
@@ -150,9 +150,7 @@ export function parseFilters(argumentsOf: (flag: string) => readonly string[]): 
         options[name] = parse(text, options[name]);
       } catch (error) {
         if (!(error instanceof InvalidArgumentError)) throw error;
-        const quoted = JSON.stringify(text);
-        const subject = error.message.startsWith(quoted) ? flag : `${flag} ${quoted}:`;
-        throw new InvalidArgumentError(`${subject} ${error.message}`);
+        throw new InvalidArgumentError(`${flag}: ${error.message}`);
       }
     }
   }
@@ -222,7 +220,7 @@ function collectReasons(text: string, before: readonly string[] = []): string[] 
   if (unknown === undefined) return [...before, ...reasons];
   const hint =
     suggestion(unknown, recordReasons) ||
-    '; "slipway fleet" lists the reasons that nodes have now. For a code in its FINDINGS column, use --finding.';
+    `; the reasons are ${recordReasons.join(', ')}. For the code of a finding, use --finding.`;
   throw new InvalidArgumentError(`${JSON.stringify(unknown)} is not a reason${hint}`);
 }
 

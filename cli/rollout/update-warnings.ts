@@ -4,27 +4,16 @@ import { kindOfPart } from '../../services/provisioner/offline/codes.js';
 import { NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { movesToHelperWithoutDryRun, sectionOf } from '../presentation/plan/groups.js';
-import type { Terminal } from '../terminal.js';
+import { type Terminal, warnOnce } from '../terminal.js';
 import type { MatchedNode } from './matched-node.js';
 
 const shownNames = 10;
-
-/** Returns a terminal that prints each warning only once, for a command that plans twice. */
-export function withoutRepeatedWarnings(terminal: Terminal): Terminal {
-  const shown = new Set<string>();
-  const err = (text: string): void => {
-    if (shown.has(text)) return;
-    if (text.startsWith('warning: ')) shown.add(text);
-    terminal.err(text);
-  };
-  return { ...terminal, err };
-}
 
 /** Prints the text and the first names, or nothing if there are no names. */
 export function warnAbout(text: string, identities: readonly string[], terminal: Terminal): void {
   const names = identities.slice(0, shownNames).map((identity) => printable(identity));
   const more = identities.length > shownNames ? ` and ${identities.length - shownNames} more` : '';
-  if (identities.length > 0) terminal.err(`warning: ${text} ${names.join(', ')}${more}\n`);
+  if (identities.length > 0) warnOnce(terminal, `${text} ${names.join(', ')}${more}`);
 }
 
 /**

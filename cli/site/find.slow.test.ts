@@ -66,3 +66,14 @@ test('ignores another site, a damaged context, a deleted copy and a link to the 
   symlinkSync(site, target);
   expect(await run('certs', 'renew')).toMatchObject({ code: 0, err: '' });
 });
+
+test("sends the holder of an imported context to the site's host", async () => {
+  const { root, run, ok } = await siteToBackUp();
+  await ok('operator', 'add', 'eve', '--output', join(root, 'eve.json'));
+  await ok('context', 'import', join(root, 'eve.json'));
+  await ok('context', 'use', 'eve');
+  const { code, err } = await run('certs', 'renew');
+  expect(code).toBe(2);
+  expect(err).toMatch(/^slipway: this command runs on the site's host, but the context eve /);
+  expect(err).not.toContain('provisioner.yaml');
+});

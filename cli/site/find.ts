@@ -49,18 +49,23 @@ function currentSite(env: Environment): string {
 
 function siteOfContext(name: string, env: Environment): string {
   const { tls_ca: ca } = Contexts.required(env).read(name);
-  if (ca === undefined) throw new UsageError(`the context ${name} does not lead to a site. Pass --site DIR.`);
-  return siteAt(resolve(ca, '../..'));
+  const whyNone = `the context ${name} does not lead to a site's directory on this machine`;
+  if (ca === undefined) throw noSiteError(whyNone);
+  return siteAt(resolve(ca, '../..'), whyNone);
 }
 
 /** Returns the site that a directory holds. @throws UsageError if there is none */
-export function siteAt(path: string): string {
+export function siteAt(path: string, whyNone?: string): string {
   const directory = resolve(path);
   // The provisioner's directory in a compose site looks like a flat site.
   if (layoutOf(dirname(directory)) === 'compose') return dirname(directory);
   if (isSite(directory)) return directory;
-  throw new UsageError(
-    `found no site: ${directory} has no ${sitePaths.provisioner}. Run this command on the site's host, and pass --site with the directory that "slipway init" created.`,
+  throw noSiteError(whyNone ?? `${directory} has no ${sitePaths.provisioner}`);
+}
+
+function noSiteError(why: string): UsageError {
+  return new UsageError(
+    `this command runs on the site's host, but ${why}. Run it there, or pass --site with the directory that "slipway init" created.`,
   );
 }
 

@@ -32,6 +32,14 @@ export async function findUnreadableProfileFiles(file: string): Promise<Unreadab
   return (await findUnreadable(site, 'provisioner')).filter(({ setting }) => setting === 'profiles');
 }
 
+/** Returns true if the file is in the directory of a site that publishes its profiles. */
+export async function isInPublishingSite(file: string): Promise<boolean> {
+  const site = enclosingSite(dirname(resolve(file)));
+  if (site === undefined) return false;
+  const { isPublishing } = await import('./settings.js');
+  return isPublishing(site);
+}
+
 async function profilesOf(site: string): Promise<string | undefined> {
   const { readSettings } = await import('./settings.js');
   const path = readSettings(site, 'provisioner').get('profiles');

@@ -75,9 +75,7 @@ export async function readRevocations(
 export function warnOfUnchecked({ unchecked }: FoundRevocations, { err }: Output, advice = ''): void {
   for (const { source, error } of unchecked) {
     const place = source === 'file' ? 'revoked_tokens' : "the provisioner's store";
-    // Most of these commands lack these flags, and `operator add` gives --provisioner another meaning.
-    const cause = messageOf(error).replace('--provisioner or ', '').replace(' (--timeout)', '');
-    err(`warning: could not check the revocations in ${place}: ${printable(cause)}${advice}\n`);
+    err(`warning: could not check the revocations in ${place}: ${printable(messageOf(error))}${advice}\n`);
   }
 }
 
@@ -165,7 +163,8 @@ async function askProvisioner(
   for (const options of connections) {
     if (unreachable.has(options.provisioner)) continue;
     try {
-      return await withOperators(options, terminal, ({ client, call }) =>
+      // Most callers lack the connection flags, and `operator add` gives --provisioner another meaning.
+      return await withOperators({ ...options, hasFlags: false }, terminal, ({ client, call }) =>
         call(client.listRevokedOperators, request),
       );
     } catch (error) {

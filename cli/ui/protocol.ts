@@ -173,9 +173,7 @@ export interface NodeRow {
   readonly state: StateName;
   /** Null if the provisioner is too old to diagnose the node. */
   readonly health: HealthName | null;
-  /** The codes of its findings, the most urgent first. */
-  readonly findings: readonly TonedText[];
-  /** The cause of the first finding, or else the last result. */
+  /** The sentence of `slipway why`, or the last result if the node is not diagnosed. */
   readonly detail: string;
   /** True if it came back unconfigured after a confirmation, without an operator's request. */
   readonly returnedUnrequested: boolean;
@@ -229,18 +227,18 @@ export interface NodeDetails {
   readonly identity: string;
   /** Null if the node has no record. */
   readonly state: StateName | null;
-  /** Null, and `verdict` is empty, if the provisioner has not diagnosed the node. */
+  /** Null, like `explanation`, if the provisioner has not diagnosed the node. */
   readonly health: HealthName | null;
-  readonly verdict: string;
-  readonly findings: readonly {
-    readonly heading: TonedText;
+  /** The text of `slipway why`. */
+  readonly explanation: {
+    readonly verdict: string;
+    readonly summary: string;
     readonly details: readonly string[];
-    readonly advice: string;
-  }[];
-  readonly headline: string;
-  readonly summary: string;
-  readonly activationFailure: { readonly summary: string; readonly output: readonly string[] } | null;
-  readonly waits: readonly { readonly heading: string; readonly details: readonly string[] }[];
+    readonly nextSteps: readonly string[];
+    readonly otherProblems: readonly string[];
+  } | null;
+  /** The codes, states and waits behind the health. */
+  readonly states: readonly Fact[];
   readonly facts: readonly Fact[];
   readonly key: readonly Fact[];
   readonly configuration: readonly Fact[];

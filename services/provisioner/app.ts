@@ -221,7 +221,7 @@ export async function createApp(
         inspectionService({
           records: provisioner.records,
           nodes: provisioner.nodes,
-          site: provisioner.site,
+          health: provisioner.health,
           deliveries: provisioner.deliveries,
           bindings: (trust.tpms ?? trust.joinRules) === undefined ? undefined : stores.keyed,
           clock,

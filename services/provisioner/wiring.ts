@@ -1,6 +1,7 @@
 // The provisioner's composition root: builds its components from the configuration and connects them.
 // app.ts adds storage, listeners and shutdown; the fault simulation calls it with overrides.
 
+import type { Identity } from '../../shared/model/identity.js';
 import type { Readiness } from '../../shared/telemetry/monitor.js';
 import { type FleetWork, soleWork } from './cluster/fleet-work.js';
 import type { MemberWork } from './cluster/membership.js';
@@ -22,6 +23,7 @@ import { createNodeMetrics } from './monitoring/metrics/nodes.js';
 import type { Overview } from './monitoring/status/overview.js';
 import type { OperatorControl } from './operator/operator-control.js';
 import type { Revocations } from './operator/revocations.js';
+import { HealthCache } from './selection/health-cache.js';
 import { NodeSelector } from './selection/selector.js';
 import { createBase, type Dependencies, type Later, type Overrides } from './startup/wiring/base.js';
 import { createCredentialLists } from './startup/wiring/credential-lists.js';
@@ -61,6 +63,7 @@ export interface Provisioner {
   readonly plannerFor: Planners['plannerFor'];
   readonly site: SiteWatch;
   readonly nodes: NodeSelector;
+  readonly health: HealthCache;
   readonly caApproval: CaApproval;
   readonly rolloutSite: RolloutSite & { readonly presence: PresenceProbe };
   readonly refusals: SiteRefusals;
@@ -104,19 +107,22 @@ export function createProvisioner(
   const fleet: Fleet = createFleet(base, network, runs, later);
   const isPaused = () => pause.record !== undefined;
   const pending = createPendingUpdates(base);
-  const site: SiteWatch = createSiteWatch(base, network, pending, isPaused, () => assessor);
-  const nodes = new NodeSelector({
+  const recount = (identity: Identity): void => health.invalidate(identity);
+  const site: SiteWatch = createSiteWatch(base, network, runs, pending, isPaused, () => assessor, recount);
+  const health = new HealthCache({ records, site, clock });
+  const nodes: NodeSelector = new NodeSelector({
     records,
     site,
     profiles: base.profiles,
-    awaitAssessments: (): Promise<void> => assessor.settle(),
+    health,
+    assessor: () => assessor,
     surveyPeers: base.surveyPeers,
     logPosition: () => base.recordedEvents.position(),
     clock,
   });
   const planners = createPlanners(base, network, runs, nodes, site);
   const { planner, plannerFor } = planners;
-  const { tracker, inspector, assessor } = createTracking(base, network, runs, planners);
+  const { tracker, inspector, assessor } = createTracking(base, network, runs, planners, recount);
   const caApproval = createCaApproval(base);
   const updater = createUpdater(base, network, runs, { tracker, planner, caApproval, pending }, isPaused);
   const pause: OperatorPause = createPause(base, network, fleet, updater);
@@ -131,7 +137,7 @@ export function createProvisioner(
     ephemeralNames,
   ]);
   let stopping = false;
-  const nodeMetrics = createNodeMetrics({ metrics, records, site, clock, log });
+  const nodeMetrics = createNodeMetrics({ metrics, health, clock, log });
   const { overview, readiness } = createStatus(
     base,
     network,
@@ -142,9 +148,10 @@ export function createProvisioner(
     () => stopping,
   );
   const control = createControl(base, network, runs, fleet, overview);
-  const restore = async (partitions: readonly number[]) => {
+  const load = async (partitions: readonly number[]) => {
     // The records come first, because their replay must read the log before retention shortens it.
     const restored = await records.restore(partitions);
+    health.clear();
     const retired = await recordedRetirements(restored, base.membership ? undefined : base.recordedEvents);
     nodeKeys.publisher.restored(await nodeKeys.bindings.restore(partitions, retired));
     for (const record of restored) {
@@ -154,14 +161,16 @@ export function createProvisioner(
       bindingCommands.markRetired(record.identity);
     }
     caDistribution.sweep();
-    assessor.adopt(restored);
+    return restored;
   };
+  const restore = (partitions: readonly number[]) => assessor.takeOver(load(partitions));
   const parts = { fleet, intake, updater, pause, restore };
   const work: FleetWork | undefined = createWork(base, network, runs, parts);
   const announcer = new Announcer({ records, owns: runs.owns, events, eventLog, clock });
   // The records come first, because the other sinks and the publisher read them.
   for (const sink of [
     records,
+    health,
     logLines(log),
     meters,
     nodeMetrics,
@@ -182,6 +191,7 @@ export function createProvisioner(
     plannerFor,
     site,
     nodes,
+    health,
     caApproval,
     rolloutSite: createRolloutSite(base, network, planner),
     updater,

@@ -16,6 +16,7 @@ import {
 } from 'yaml';
 import { ConfigError, type Problem } from '../config-error.js';
 import { errorCode, messageOf } from '../errors.js';
+import { processUser } from '../files/process-user.js';
 import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.js';
 import { quotingHint, resolveAliases, type YamlFinding } from './aliases.js';
 import { describeKind } from './describe.js';
@@ -199,7 +200,8 @@ function describeYamlError(error: YAMLError, text: string): string {
 function describeReadError(error: unknown): string {
   if (error instanceof TextFileError) return `the configuration file ${error.message}`;
   if (errorCode(error) === 'ENOENT') return 'the configuration file does not exist';
-  if (errorCode(error) === 'EACCES') return 'the configuration file is not readable by this user';
+  if (errorCode(error) === 'EACCES')
+    return `the configuration file is not readable by ${processUser()}; run as its owner, or give that user read access`;
   if (errorCode(error) === 'EISDIR') return 'this is a directory, not a configuration file';
   return `the configuration file cannot be read: ${messageOf(error)}`;
 }

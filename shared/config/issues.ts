@@ -75,7 +75,8 @@ export function dotted(path: readonly PropertyKey[]): string {
   }, '');
 }
 
-function typeName(expected: string): string {
+/** Returns the words for a zod type, such as `a list`. */
+export function typeName(expected: string): string {
   return typeNames[expected] ?? expected;
 }
 

@@ -90,7 +90,7 @@ describe('a configuration file', () => {
   it.skipIf(process.getuid?.() === 0)('is reported if it is unreadable', () => {
     const file = files.file(minimalConfig);
     chmodSync(file, 0o000);
-    expect(() => loadSample({ file, env: {} })).toThrow(/is not readable by this user/);
+    expect(() => loadSample({ file, env: {} })).toThrow(/is not readable by .*uid \d+/);
   });
 });
 

@@ -2,13 +2,14 @@
 // All problems are reported together, and no setting is ignored silently.
 
 import type { z } from 'zod';
-import { ConfigError, type Problem } from '../config-error.js';
+import type { Problem } from '../config-error.js';
 import { expandHome } from '../files/home.js';
 import { type ConfigFile, type FileChoice, readConfigFile } from './config-file.js';
 import { configVariable, type Overlaid, overlayEnvironment, variableOf } from './environment.js';
 import { exposedSecretWarnings } from './exposed-secrets.js';
 import { type DeepReadonly, deepFreeze } from './freeze.js';
 import { defaultIssueMessage, problemsOf } from './issues.js';
+import { LocatedConfigError } from './origin.js';
 import { resolvePaths } from './paths.js';
 import { type Setting, settingsOf } from './schema.js';
 import { typingWarnings } from './typing-warnings.js';
@@ -68,9 +69,13 @@ export function loadConfig<S extends z.ZodObject>(
     ...(parsed.error?.issues ?? []).flatMap((issue) => problemsOf(issue)),
   ].map((problem) => withOrigin(problem, file, overlaid, settings));
   if (!parsed.success || problems.length > 0) {
-    throw new ConfigError(`the configuration of ${service} (${file.source} and the environment)`, problems, {
-      notes: [...file.whitespaceHints, ...overlaid.warnings, ...valueWarnings],
-    });
+    throw new LocatedConfigError(
+      `the configuration of ${service} (${file.source} and the environment)`,
+      problems,
+      {
+        notes: [...file.whitespaceHints, ...overlaid.warnings, ...valueWarnings],
+      },
+    );
   }
   const config = deepFreeze(parsed.data);
   const warnings = [
@@ -127,13 +132,10 @@ function withOrigin(
   const setting = path.replace(/\[.*$/s, '');
   const variable = overlaid.variables.get(setting);
   if (variable !== undefined) return { path, message: `${message} (from ${variable})` };
-  // No variable sets a field within a map such as `services`.
-  const isInMap = settings.some((each) => setting.startsWith(`${each.path}.`));
-  if (message.startsWith('is required') && !isInMap)
-    return { path, message: `${message} (or set ${variableOf(setting)})` };
   const line = file.lineOf(pathParts(path)) ?? file.lineOf(pathParts(setting));
   if (line !== undefined) return { path, message: `${message} (line ${line})` };
-  return problem;
+  const isMissing = settings.some((each) => each.path === setting && !each.hasDefault);
+  return isMissing ? { path, message: `${message} (or set ${variableOf(setting)})` } : problem;
 }
 
 function pathParts(path: string): (string | number)[] {

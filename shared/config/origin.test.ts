@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { ConfigError } from '../config-error.js';
-import { withVariableOrigins } from './origin.js';
+import { LocatedConfigError, withVariableOrigins } from './origin.js';
 
 async function annotate(env: NodeJS.ProcessEnv, ...problems: { path: string; message: string }[]) {
   const original = new ConfigError('the configuration of test', problems);
@@ -31,7 +31,10 @@ describe('withVariableOrigins', () => {
   test('keeps the error if the setting came from the file or the variable is already named', async () => {
     expect(await annotate({ SLIPWAY_TLS_CERT: '' }, wrongFile)).toMatchObject({ isUnchanged: true });
     const named = { path: 'tls.cert', message: 'is no path (from SLIPWAY_TLS_CERT)' };
-    expect(await annotate({ SLIPWAY_TLS_CERT: 'a' }, named)).toMatchObject({ isUnchanged: true });
+    const located = new LocatedConfigError('test', [named]);
+    await expect(withVariableOrigins({ SLIPWAY_TLS_CERT: 'a' }, () => Promise.reject(located))).rejects.toBe(
+      located,
+    );
   });
 
   test('passes other errors and the result through', async () => {

@@ -4,6 +4,9 @@
 import { ConfigError, type Problem } from '../config-error.js';
 import { variableOf } from './environment.js';
 
+/** Its problems already name their line or variable. */
+export class LocatedConfigError extends ConfigError {}
+
 /**
  * Runs `action`. If it throws a ConfigError, adds the variable's name to each problem whose setting came from
  * the environment. Other errors pass through.
@@ -12,6 +15,7 @@ export async function withVariableOrigins<T>(env: NodeJS.ProcessEnv, action: () 
   try {
     return await action();
   } catch (error) {
+    if (error instanceof LocatedConfigError) throw error;
     throw error instanceof ConfigError ? withVariables(error, env) : error;
   }
 }
@@ -25,6 +29,6 @@ function withVariables(error: ConfigError, env: NodeJS.ProcessEnv): ConfigError 
 function withVariable(problem: Problem, env: NodeJS.ProcessEnv): Problem {
   const { path, message } = problem;
   const variable = variableOf(path.replace(/\[.*$/s, ''));
-  const needsOrigin = (env[variable] ?? '').trim() !== '' && !message.endsWith(`(from ${variable})`);
+  const needsOrigin = (env[variable] ?? '').trim() !== '';
   return needsOrigin ? { path, message: `${message} (from ${variable})` } : problem;
 }

@@ -9,6 +9,7 @@ export interface Setting {
   readonly path: string;
   /** The setting's input type, without defaults and transforms. */
   readonly schema: z.core.$ZodType;
+  readonly hasDefault: boolean;
 }
 
 /** Returns all leaf settings in schema order. */
@@ -16,7 +17,8 @@ export function settingsOf(schema: z.ZodObject, prefix = ''): Setting[] {
   return Object.entries(schema.shape).flatMap(([key, field]) => {
     const core = coreOf(field);
     const path = prefix + key;
-    return core instanceof z.ZodObject ? settingsOf(core, `${path}.`) : [{ path, schema: core }];
+    const hasDefault = field instanceof z.ZodDefault || field instanceof z.ZodPrefault;
+    return core instanceof z.ZodObject ? settingsOf(core, `${path}.`) : [{ path, schema: core, hasDefault }];
   });
 }
 

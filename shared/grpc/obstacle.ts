@@ -37,9 +37,5 @@ export function noRevisionMessage(why: string): string {
   return `no revision of the profiles is in use, because ${why}`;
 }
 
-export function isNoRevisionMessage(message: string): boolean {
-  return message.startsWith(noRevisionMessage(''));
-}
-
 /** Precedes advice whose command a pause would refuse. */
 export const pausedAdvice = 'The site is paused, so this must wait for "slipway resume"';

@@ -1,6 +1,16 @@
 // Defines the activation failure that a node reports and that discovery passes on to the provisioner.
 
+import { z } from 'zod';
 import type { RunId } from './identity.js';
+
+export const activationCauses = [
+  'ROLLBACK_FAILED',
+  'CUT_OFF',
+  'AGENT_UPGRADE_FAILED',
+  'AGENT_FELL_BACK',
+] as const;
+
+export type ActivationCause = (typeof activationCauses)[number];
 
 /** A configuration that a node could not activate, and rolled back. */
 export interface ActivationFailure {
@@ -10,27 +20,30 @@ export interface ActivationFailure {
   readonly message: string;
   /** True if the node could not restore its files or its workload. */
   readonly rollbackFailed?: boolean | undefined;
+  /** Undefined for any other failure, such as that of a hook. */
+  readonly cause?: ActivationCause | undefined;
 }
 
 export const maxActivationMessageBytes = 2_048;
 
-/**
- * Starts the message of a failure whose rollback failed too. The message carries this fact because every version of
- * discovery, the event log and the node records preserves it.
- */
+/** Starts the message of a failure whose rollback failed too. Older services recognise it only by this. */
 export const rollbackFailedPrefix = 'rollback failed: ';
 
 /** Starts the message instead if only restoring the files failed. */
 export const rollbackIncompletePrefix = 'rollback incomplete: ';
 
-/** Returns the reason for a failure's message. After ROLLBACK_FAILED, the node's workload may be down. */
-export function activationReason(message = ''): 'ACTIVATION_FAILED' | 'ROLLBACK_FAILED' {
-  const hasFailed = message.startsWith(rollbackFailedPrefix) || message.startsWith(rollbackIncompletePrefix);
-  return hasFailed ? 'ROLLBACK_FAILED' : 'ACTIVATION_FAILED';
+/** Returns the reason of a failed activation. After ROLLBACK_FAILED, the node's workload may be down. */
+export function activationReason(
+  cause: ActivationCause | undefined,
+): 'ACTIVATION_FAILED' | 'ROLLBACK_FAILED' {
+  return cause === 'ROLLBACK_FAILED' ? cause : 'ACTIVATION_FAILED';
 }
 
-/** Starts the message of an update that the node rolled back because it could no longer connect to its site. */
+/** Reads a cause, and drops one that only a later release knows. */
+export const activationCauseSchema = z.enum(activationCauses).optional().catch(undefined);
+
+/** Starts the message for CUT_OFF. */
 export const cutOffPrefix = 'the node could not connect to its site after the update';
 
-/** Starts the message if the download or the trial of an agent release failed. */
+/** Starts the message for AGENT_UPGRADE_FAILED. */
 export const upgradeFailedPrefix = 'cannot upgrade the agent';

@@ -41,11 +41,6 @@ export function fallbackMessage(abandoned: string, problem: string, running: str
   return `agent ${abandoned} ${problem}, so agent ${running} runs again`;
 }
 
-/** Recognises a {@link fallbackMessage}. The previous agent sends it, and an agent of 0.4.0 has no other signal. */
-export function isFallback(message: string): boolean {
-  return /^agent \S* .*, so agent \S* runs again/.test(message);
-}
-
 /** Recognises the link that a node lists among its modified paths while it does not run its agent release. */
 export function isAgentLink(path: string): boolean {
   return path.endsWith('/lib/slipway-agent/versions/current');

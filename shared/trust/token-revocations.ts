@@ -32,9 +32,9 @@ export class TokenRevocations {
     const storedAt = this.#storedAt.get(token.fingerprint) ?? Number.POSITIVE_INFINITY;
     const listedAt = this.#file?.listedAt(token);
     if (listedAt !== undefined)
-      return { at: Math.min(listedAt, storedAt), message: 'the token is revoked (revoked_tokens)' };
+      return { at: Math.min(listedAt, storedAt), message: 'the token is listed in revoked_tokens' };
     if (!this.stored.has(token.fingerprint)) return undefined;
-    return { at: storedAt, message: 'the token is revoked (see "slipway token list")' };
+    return { at: storedAt, message: 'the token is on the revocation list (see "slipway token list")' };
   }
 
   /** Loads the file's new entries without waiting for the next poll. Never rejects. */

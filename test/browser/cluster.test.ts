@@ -30,8 +30,9 @@ test("shows the members and their shares, a member's failure, and a node's route
   await expectText(region(page, 'Needs attention')).toContain('A cluster member has a problem. b: down.');
 
   await page.goto(`${url}#/node?id=branch-00001.test`);
-  await expectText(page.getByRole('region', { name: 'Details' })).toMatch(
+  await expectText(page.getByRole('region', { name: 'Machine' })).toMatch(
     /Address 127\.[\d.]+ Route call-home/,
   );
+  await page.getByText('Details:').click();
   await expectText(page.getByRole('region', { name: 'Runs' })).toMatch(/PROVISIONED .* configure /);
 });

@@ -63,7 +63,8 @@ test('follows a fleet from empty to well, and pages and searches its nodes throu
   expect(new URL(page.url()).hash).toBe('#/nodes?health=well&search=00042');
   await page.reload();
   await names(page).toEqual(['node-00042.swarm.local']);
-  await page.getByLabel('State', { exact: true }).selectOption('failed');
+  await button(page, 'More filters').click();
+  await page.getByLabel('Provisioning state').selectOption('failed');
   await page.getByText('No nodes match').waitFor();
 });
 
@@ -77,20 +78,26 @@ test('finds a failed node and its reason, retries it, and reprovisions it', asyn
   await expectText(region(page, 'Needs attention')).toContain('1 node failed to be provisioned');
   await failures.getByRole('link', { name: '1 node' }).click();
   await names(page).toEqual([third]);
+  expect(await page.getByLabel('Reason').inputValue()).toBe('HELPER_EXIT');
+  await page.getByRole('columnheader', { name: 'Health' }).waitFor();
+  await expectText(page.getByRole('row', { name: third })).not.toContain('PROVISIONING_FAILED');
   await page.getByRole('link', { name: third }).click();
-  const [verdict, ...explanation] = (
-    await slipway(['why', third, ...connectionFlags(stack, 'viewer')])
-  ).out.split('\n');
+  const [verdict, summary] = (await slipway(['why', third, ...connectionFlags(stack, 'viewer')])).out.split(
+    '\n',
+  );
   expect(verdict).toBe(`${third} is failing.`);
-  expect(explanation.join()).toContain('failed at the helper step');
   await expectText(region(page, 'Explanation').getByRole('heading')).toBe(verdict);
-  await expectText(region(page, 'Explanation')).toMatch(/What to do: .*failed at the helper step/);
-  await expectText(region(page, 'Runs')).toMatch(/FAILED HELPER_EXIT .* identify \d.* helper .*no rack for/);
+  await expectText(region(page, 'Explanation')).toContain(summary);
+  await expectText(region(page, 'Explanation')).toMatch(/no rack for .*What to do: /);
+  expect(await region(page, 'Runs').count()).toBe(0);
+  await page.getByText('Details:').click();
+  await expectText(region(page, 'Findings and states')).toMatch(/PROVISIONING_FAILED .* State failed/);
+  await expectText(region(page, 'Runs')).toMatch(/FAILED HELPER_EXIT .* identify \d.* decide .*no rack for/);
 
   repairHelper();
   await confirm(page, 'Retry now');
   await expectText(page.getByRole('status')).toMatch(/is (queued|running)/);
-  await expectText(region(page, 'Explanation')).toMatch(/was provisioned at .* and confirmed/);
+  await expectText(region(page, 'Explanation')).toMatch(/is well\. It was configured by the helper/);
   await expectText(region(page, 'Runs')).toMatch(/PROVISIONED .* configure .* restart .* FAILED HELPER_EXIT/);
 
   await confirm(page, 'Reprovision');
@@ -124,6 +131,8 @@ test('opens exactly the nodes that each number on the overview counts', async ()
   }
 
   await page.goto(`${url}#/nodes?profile=web`);
+  await page.reload();
+  await button(page, 'More filters').click();
   await page.getByLabel('Exclude', { exact: true }).fill('*1.swarm.local');
   await page.keyboard.press('Enter');
   await names(page).toEqual(['node-00002.swarm.local']);
@@ -137,7 +146,7 @@ test("pauses and resumes with the keyboard, and shows the provisioner's refusal 
   const { stack } = await startSite();
   await stack.start('mock-node');
   const page = await openPage(browser, `${(await startUi(stack)).url}#/node?id=${third}`);
-  await expectText(region(page, 'Explanation')).toContain('failed at the helper step');
+  await expectText(region(page, 'Explanation')).toContain('no rack for');
   const pause = async () =>
     JSON.parse((await slipway(['status', '--json', ...connectionFlags(stack, 'viewer')])).out).pause;
 
@@ -216,10 +225,14 @@ test('offers a viewer no actions, and fits every page on a narrow screen in the 
 
   await navigate(page, 'Nodes');
   await names(page).toHaveLength(4);
+  await button(page, 'More filters').click();
+  await page.getByLabel('Exclude', { exact: true }).waitFor();
   expect(await page.getByLabel('Data', { exact: true }).count()).toBe(0);
   expect(await overflow()).toBe(false);
   await page.getByRole('link', { name: third }).click();
+  await page.getByText('Details:').click();
   await region(page, 'Runs').waitFor();
+  await expectAccessible(page);
   expect(await page.getByRole('button', { name: /Pause|Resume|Retry|Reprovision|Retire/ }).count()).toBe(0);
   expect(await overflow()).toBe(false);
   await page.getByRole('link', { name: 'View events' }).click();

@@ -87,8 +87,10 @@ test('approves a machine, shows its key and configuration, and sorts, exports an
 
   await page.getByRole('link', { name }).click();
   await expectText(region(page, 'Configuration')).toMatch(
-    /^Configuration Profile web Revision \w+ Condition .+ Files \/etc\/motd \/etc\/nginx\/conf.d\/site.conf$/,
+    /^Configuration Profile web Revision \w{8} .*Files \/etc\/motd \/etc\/nginx\/conf.d\/site.conf$/,
   );
+  await page.getByText('Details:').click();
+  await expectText(region(page, 'Findings and states')).toContain('Condition');
   await expectText(region(page, 'Node key')).toContain(fingerprint);
   await expectText(region(page, 'Credentials')).toContain(`TLS ${name} Issued for 60 d in /etc/nginx/tls`);
   await expectText(region(page, 'Facts')).toContain(`fqdn ${name}`);
@@ -114,7 +116,8 @@ test('approves a machine, shows its key and configuration, and sorts, exports an
   expect(await exported()).toEqual([1, 4].map(node));
   await confirm(page, 'Retire');
   await expectText(page.getByRole('status')).toBe('Retired 2 names');
-  await page.getByLabel('State', { exact: true }).selectOption('confirmed');
+  await button(page, 'More filters').click();
+  await page.getByLabel('Provisioning state').selectOption('confirmed');
   await names(page).toEqual([3, 2].map(node));
   expect(await exported()).toEqual([2, 3].map(node));
 

@@ -191,7 +191,9 @@ test('one of two concurrent applies wins, and none while the members differ', {
   expect(results.map(({ code }) => code).sort()).toEqual([0, 1]);
   const history = await admin.history();
   expect(history).toHaveLength(1);
-  expect(results.find(({ code }) => code === 0)?.out).toContain(`Published revision ${history[0]}`);
+  expect(results.find(({ code }) => code === 0)?.out).toContain(
+    `Published revision ${history[0]?.slice(0, 8)}.`,
+  );
   expect(await Promise.all(names.map(revisionAt))).toEqual([history[0], history[0]]);
 
   await members.b.end('SIGTERM');

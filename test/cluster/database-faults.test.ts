@@ -104,7 +104,9 @@ it('starts no runs while it has a lease but cannot write events', async () => {
   await pauseAndResume(member);
   await member.site.line(({ event }) => event === 'database_unavailable');
   discovery.send(sighting(nodes, node));
-  await expect.poll(async () => (await member.run('why', node.identity)).out).toContain('permission denied');
+  await expect
+    .poll(async () => (await member.run('why', node.identity, '--verbose')).out)
+    .toContain('permission denied');
   expect(await metric(member.app, 'queue_entries')).toBe(1);
   await postgres().sql(name, 'grant insert on slipway_lab.events to slipway');
   await node.called('Restart');

@@ -1,9 +1,12 @@
 // Tests the filters that the owners of nodes evaluate, in a cluster of two members.
 
+import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
+import { connect } from '../../client/index.js';
 import { untilBalanced } from '../support/e2e/cluster.js';
 import { operatorEnvironment } from '../support/e2e/fleet-command.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
@@ -80,4 +83,58 @@ test('selects the nodes of all members by profile, data, finding and exclusion, 
   if (during.code === 0) expect(JSON.parse(during.out).results).toHaveLength(5);
   else expect(during).toMatchObject({ code: 4, err: expect.stringContaining('cannot filter by exclude') });
   await expect.poll(() => listed('--finding OUTDATED')).toEqual(named(2, 4, 6, 7, 8));
+});
+
+test('waits for the slow assessments of all members, but not for nodes that are switched off', async () => {
+  const profilesWith = (content: string) => [
+    { name: 'web', match: { identity: '*' }, files: [{ path: 'motd', content }] },
+  ];
+  const site = await ClusterSite.start(postgres(), {}, profilesWith('old'));
+  const { member: a } = await site.addMember('a');
+  const { member: b } = await site.addMember('b');
+  await Promise.all([a.start(), b.start()]);
+  await untilBalanced([a, b]);
+  const swarm = await site.addSwarm('node', numbers.length);
+  const env = { ...operatorEnvironment(site.stack), SLIPWAY_PROVISIONER: a.address };
+  const client = connect({ env });
+  onTestFinished(() => client.close());
+  await expect.poll(async () => (await client.health()).nodes?.well).toBe(8);
+  await expect
+    .poll(async () => (await slipway(['fleet', '--json'], { env })).out.match(/"lastSeenAt": "/g))
+    .toHaveLength(8);
+  await swarm.end();
+
+  // An assessment reads the node's deliveries from this table.
+  const locked = site.sql('lock table $schema.keyed; select pg_sleep(120)').catch(() => {});
+  const holder = "from pg_stat_activity where wait_event = 'PgSleep' and datname = current_database()";
+  await expect.poll(() => site.sql(`select pid ${holder}`)).toHaveLength(1);
+  writeFileSync(join(site.stack.directory, 'profiles.yaml'), stringify({ profiles: profilesWith('new') }));
+  await expect.poll(async () => (await client.health()).unassessed).toBe(8);
+  const totals = client.totals({ findings: ['OUTDATED'] });
+  const lines = [
+    'update --dry-run --json',
+    'restart --dry-run',
+    'plan --json',
+    'fleet --csv',
+    'fleet --json',
+    'fleet --format ansible',
+  ];
+  const progress = lines.map(() => '');
+  const commands = lines.map((line, index) => {
+    // A real process also shows that the wait keeps it alive.
+    const args = ['dist/cli/main.js', ...line.split(' '), '--finding', 'OUTDATED'];
+    const command = promisify(execFile)(process.execPath, args, { env });
+    command.child.stderr?.on('data', (text) => {
+      progress[index] += text;
+    });
+    return command;
+  });
+  await expect.poll(() => progress).toEqual(lines.map(() => expect.stringContaining('to check 8 nodes')));
+  await site.sql(`select pg_cancel_backend(pid) ${holder}`);
+  await locked;
+
+  for (const { stdout } of await Promise.all(commands))
+    for (const name of named(...numbers)) expect(stdout).toContain(name);
+  expect(await totals).toMatchObject({ total: 8 });
+  expect((await slipway(['status', '--json'], { env })).out).not.toContain('unassessed');
 });

@@ -5,10 +5,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { projectRoot } from '../../cli/files/project-root.js';
-import { reasonMeanings } from '../../cli/presentation/describe/reasons.js';
 import { profilesSchema } from '../../services/provisioner/configuration/profiles/schema.js';
-import { adviceByReason, type Reason } from '../../services/provisioner/diagnosis/remediation.js';
 import { findingCodes, rules } from '../../services/provisioner/diagnosis/rules.js';
+import { fillIn, renderAdvice } from '../../shared/model/advice.js';
+import { type Cause, causes, recordFailures } from '../../shared/model/causes.js';
 
 /** A header row followed by the body rows. */
 type Table = readonly (readonly string[])[];
@@ -28,7 +28,7 @@ const pages: Readonly<Record<string, Readonly<Record<string, Table>>>> = {
           `\`${severity}\``,
           health.toLowerCase(),
           meaning,
-          withCodeSpans(`${remedy}${advice}`),
+          withCodeSpans(`${remedy}${renderAdvice(advice)}`),
         ];
       }),
     ],
@@ -36,11 +36,13 @@ const pages: Readonly<Record<string, Readonly<Record<string, Table>>>> = {
   'docs/reference/outcomes-and-errors.md': {
     reasons: [
       ['Reason', 'Meaning', 'Action'],
-      ...(Object.keys(adviceByReason) as Reason[]).map((reason) => [
-        `\`${reason}\``,
-        capitalise(reasonMeanings[reason]),
-        adviceByReason[reason],
-      ]),
+      ...Object.entries<Cause>(recordFailures).map(([code, row]) => [`\`${code}\``, ...describeCause(row)]),
+    ],
+    causes: [
+      ['Cause', 'Outcome or reason', 'Meaning', 'Action'],
+      ...Object.entries<Cause>(causes)
+        .filter(([, { refines, deferredBy }]) => refines ?? deferredBy)
+        .map(([code, row]) => [`\`${code}\``, `\`${row.refines ?? 'DEFERRED'}\``, ...describeCause(row)]),
     ],
   },
 };
@@ -76,6 +78,10 @@ function markdownPages(): GeneratedPage[] {
     }
     return { path, current, expected };
   });
+}
+
+function describeCause({ meaning, remedy }: Cause): string[] {
+  return [capitalise(fillIn(meaning)), withCodeSpans(renderAdvice(remedy))];
 }
 
 function markdown([header = [], ...body]: Table): string {

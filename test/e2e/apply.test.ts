@@ -82,7 +82,9 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   expect(await admin.cli(['apply', admin.checkout], { answer: 'n' })).toMatchObject({ code: 1 });
   expect(await admin.history()).toEqual([]);
 
-  const { revision: first } = await admin.apply();
+  const { revision: first, text } = await admin.apply();
+  expect(text).toContain(`receive the revision at once.\nPublished revision ${first.slice(0, 8)}.`);
+  expect(await site.run('profiles', 'history')).toContain(` ${first.slice(0, 8)} `);
   for (const { identity } of machines) await site.confirmed(identity);
   await becomeWell(site);
   expect([motds(machines), site.helperCalls('n1.test'), await problemsOf(site)]).toEqual([
@@ -98,7 +100,9 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   });
   const second = await admin.apply('--data', 'wave=1');
   expect(second).toMatchObject({ code: 0, published: true, previousRevision: first });
-  expect(second.text).toMatch(/-first.*\+second.*2 would change.*at once.*leave out 1 node/s);
+  expect(second.text).toMatch(
+    /-first.*\+second.*2 would change.*at once, whatever the filters.*leave out 1 node/s,
+  );
   expect(motds(machines)).toEqual(['first', 'second']);
   expect(await admin.apply()).toMatchObject({
     code: 0,
@@ -154,7 +158,7 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
 
   const exported = join(admin.checkout, 'exported');
   await site.run('profiles', 'export', exported, '--revision', first);
-  expect(await site.run('profiles', 'check', join(exported, 'profiles.yaml'))).toContain(first);
+  expect(await site.run('profiles', 'check', join(exported, 'profiles.yaml'), '--json')).toContain(first);
 
   // The update's warnings come before the question, and only once.
   admin.write({ ...files, 'profiles.yaml': profiles.replace(/.*certificate.*\n/, '') });

@@ -1,14 +1,16 @@
 // Tests every finding on the embedded store.
 
+import { describe } from 'vitest';
 import { allPartitions } from '../../services/provisioner/model/partition.js';
 import {
   createRecordJournal,
   openRecordJournal,
 } from '../../services/provisioner/store/local/record-journal.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
+import type { Store } from '../support/e2e/findings/scene.js';
 import { describeFindings } from '../support/e2e/findings/suite.js';
 
-describeFindings(async () => ({
+const store: Store = {
   settings: {},
   async dropInstallation(site, identity) {
     const journal = await openRecordJournal(site.path('data'), silentLogger());
@@ -19,4 +21,8 @@ describeFindings(async () => ({
     );
     await createRecordJournal(site.path('data'), { records: edited, positions });
   },
-}));
+};
+
+describe('on a site with files', () => describeFindings(async () => store));
+
+describe('on a publishing site', { tags: 'extended' }, () => describeFindings(async () => store, true));

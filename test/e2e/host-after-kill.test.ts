@@ -28,18 +28,19 @@ test('slipway why shows the interrupted run after the provisioner is killed and 
   await stack.start('provisioner', { untilReady: false });
   const isBack = async () => (await outputOf(stack, 'status')) !== '';
   await until(isBack, { what: 'the provisioner is back', timeoutMs: 60_000 });
-  const why = await outputOf(stack, 'why', node.identity);
-  expect(why).toMatch(/^slow\.example\.net .*interrupted/m);
+  const why = await outputOf(stack, 'why', node.identity, '--verbose');
+  expect(why).toMatch(/before the provisioner restarted/);
   expect(why).toMatch(/not been sighted.*restarted/);
-  expect(why).toMatch(/before .+:\n +\S+ +interrupted.*HELPER\n/);
+  expect(why).toMatch(/ interrupted +DECIDE /);
 
   await stack.start('discovery');
   node.delays.clear();
   await announce(stack, [{ identity: node.identity, bootId: node.bootId, address: fakes.addressOf(node) }]);
-  const isDone = async () => (await outputOf(stack, 'why', node.identity)).includes('PROVISIONED');
+  const isDone = async () =>
+    (await outputOf(stack, 'why', node.identity, '--verbose')).includes('PROVISIONED');
   await until(isDone, { what: 'the node is provisioned', timeoutMs: 60_000 });
-  const after = await outputOf(stack, 'why', node.identity);
-  expect(after).toMatch(/:\n +\S+ +PROVISIONED[\s\S]+before .+:\n.+ interrupted/);
+  const after = await outputOf(stack, 'why', node.identity, '--verbose');
+  expect(after).toMatch(/before the provisioner restarted.* PROVISIONED .* interrupted /s);
 });
 
 /** Returns a command's standard output, which is empty if the provisioner does not respond. */

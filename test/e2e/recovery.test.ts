@@ -69,7 +69,7 @@ describe('a running node', { concurrent: true }, () => {
     // Each retry installs a TLS certificate until its rollback.
     await expect.poll(() => node.certificates.tls).toBe(tls);
     await expect
-      .poll(async () => (await site.cli('why', node.identity)).out)
+      .poll(async () => (await site.cli('why', node.identity, '--verbose')).out)
       .toMatch(/TLS certificate: .*renewal failed \(ACTIVATION_FAILED\)/);
   });
 
@@ -125,7 +125,7 @@ describe('a running node', { concurrent: true }, () => {
     const node = await ProfiledNode.provision(site, 'edit.test');
     writeFileSync(node.path('motd'), 'local');
     await node.becomes('MODIFIED');
-    expect((await site.cli('fleet')).out).toMatch(/edit\.test .*modified locally/);
+    expect((await site.cli('fleet', '--verbose')).out).toMatch(/edit\.test .*modified locally/);
     expect((await site.cli('plan', node.identity)).out).toMatch(/modified locally.*edited +\S*motd/s);
     await site.run('update', node.identity);
     expect(node.read('motd')).toBe('local');

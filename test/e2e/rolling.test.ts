@@ -81,7 +81,9 @@ test('reprovisions, restarts and shuts down nodes from their records after a res
   const shutdown = JSON.parse((await operate(stack, ['shutdown', '--all', '--yes', '--json'])).out);
   expect(shutdown.results).toContainEqual(expect.objectContaining({ identity: first, result: 'SKIPPED' }));
   expect(shutdown.results).toContainEqual(expect.objectContaining({ identity: second, result: 'SUCCEEDED' }));
-  expect((await operate(stack, ['fleet', '--limit', '0'])).out).toBe('5 nodes: 5 shut down; 5 inactive\n');
+  expect((await operate(stack, ['fleet', '--verbose', '--limit', '0'])).out).toBe(
+    '5 nodes: 5 shut down; 5 inactive\n',
+  );
 });
 
 test('reaches a keyless static target and a node that calls home', { timeout: 300_000 }, async () => {

@@ -90,8 +90,8 @@ it.each([
   await expect
     .poll(() => run('fleet', '--reason', 'ROLLBACK_FAILED', '--json'), { timeout: 20_000 })
     .toContain('n1.example.net');
-  expect(await run('why', 'n1.example.net')).toMatch(
-    /is failing.\nROLLBACK_FAILED.*may\s+be\s+down.*unknown\s+directive/s,
+  expect(await run('why', 'n1.example.net', '--verbose')).toMatch(
+    /health +failing\nfindings +ROLLBACK_FAILED.*may\s+be\s+down.*unknown\s+directive/s,
   );
   expect(await run('events', '--earliest', '--type', 'activation-failed')).toContain('ROLLBACK_FAILED');
   expect(await run('events', '--earliest', '--json')).toMatch(/"reason": ?"ROLLBACK_FAILED"/);

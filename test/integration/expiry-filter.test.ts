@@ -44,7 +44,7 @@ test('selects expired and expiring credentials', async () => {
     totals: { total: 2 },
     records: [{ identity: 'expired' }, { identity: 'soon' }],
   });
-  expect((await run('fleet --expires-within 0s')).out).toMatch(/^1 node:/);
+  expect((await run('fleet --expires-within 0s')).out).toMatch(/^1 node:.* EXPIRES .* expired/s);
   expect((await run('restart --expires-within 30d --dry-run')).out).toContain('Selected 2 nodes');
   expect((await client.totals({ expiresBy: new Date(inDays(30)) })).total).toBe(2);
 });

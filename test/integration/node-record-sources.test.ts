@@ -86,7 +86,7 @@ it('lists a node that is sighted during a pause, and follows it until it is prov
   await run(app, 'pause');
   discovery.send(eventMessage({ node: { ...wire, labels: { rack: 'r1' } } }));
   expect(await recordIn(app, 'WAITING')).toMatchObject({ address: wire.address, labels: { rack: 'r1' } });
-  const { out } = await run(app, 'why', node.identity);
+  const { out } = await run(app, 'why', node.identity, '--verbose');
   expect(out).toContain('has not been queued');
   expect(out).not.toContain('restarted');
 

@@ -88,6 +88,7 @@ it('shows a released node with its labels, and provisions it at its recorded add
   expect((await json(app, 'hosts')).hosts).toEqual([]);
   const { out } = await run(app, [
     'fleet',
+    '--verbose',
     '--label',
     'rack=r1',
     '--match',
@@ -99,6 +100,9 @@ it('shows a released node with its labels, and provisions it at its recorded add
     /^1 node: 1 failed; 1 failing\n {2}1 HELPER_EXIT .+\n\nIDENTITY .+\nn1\.example\.net +failing +failed .+ 1\.0\.0 .+ db\n$/,
   );
   expect(out).not.toContain('\u001b');
+  expect((await run(app, ['fleet', '--sort', 'version'])).out).toMatch(
+    /^1 node: 1 failing\n\nIDENTITY +HEALTH +VERSION +SUMMARY\nn1\.example\.net +failing +1\.0\.0 +\w.+\n$/,
+  );
   expect(await run(app, ['fleet', '--label', 'rack=r2'])).toEqual({
     code: 0,
     out: '',
@@ -174,14 +178,18 @@ it('prints the totals when they change under --watch', async () => {
     if (out.endsWith('0 nodes\n')) void runOnce();
     if (out.includes('1 awaiting confirmation')) stop.abort();
   };
-  const { code, out } = await run(app, ['fleet', '--watch'], { stop: stop.signal, onOut });
+  const { code, out } = await run(app, ['fleet', '--watch', '-v'], { stop: stop.signal, onOut });
   expect(code).toBe(0);
   expect(out).toMatch(/^\S+ {2}0 nodes\n(.+\n)*\S+ {2}1 node: 1 awaiting confirmation; 1 waiting\n$/);
 });
 
 it.each([
-  [['fleet', '--match', 'web[12]'], 'is not a valid pattern'],
-  [['fleet', '--reason', ''], 'is not a reason'],
+  [['fleet', '--match', 'web[12]'], '--match: is not a valid pattern'],
+  [
+    ['fleet', '--finding', 'outdatd'],
+    '--finding: "OUTDATD" is not the code of a finding; did you mean OUTDATED?',
+  ],
+  [['fleet', '--reason', ''], 'is not a reason; the reasons are '],
   [['fleet', '--reason', 'helper-exit,helper-exti'], 'is not a reason; did you mean HELPER_EXIT?'],
   [['fleet', '--label', 'a=\u0000'], 'without control characters'],
   [['shutdown', '--match', '', '--yes'], 'Expected a pattern'],

@@ -68,7 +68,7 @@ it('shows a shutdown in every view, also from the event log alone, until the nod
     const [record] = (await json('fleet')).records;
     expect(record.state).toBe('NODE_STATE_SHUT_DOWN');
     expect((await json('host', node.identity)).record).toEqual(record);
-    expect((await run('why', node.identity)).out).toMatch(/^n1\S+ has been shut down .*\(127\.0\.0\.1\)/m);
+    expect((await run('why', node.identity)).out).toMatch(/^n1\S+ is inactive.*shut down.*\(127\.0\.0\.1\)/s);
     expect((await run('host', node.identity)).out).toMatch(/^ *state +shut down/m);
     expect((await run('status', '--verbose')).out).toMatch(/^states +1 node: 1 shut down$/m);
   }
@@ -95,6 +95,6 @@ it('confirms a node again after another machine with its name was deferred', asy
   await boot(false, 'node_reconfirmed');
   const confirmed = { state: 'NODE_STATE_CONFIRMED', confirmedRunId: runId, bootId: node.bootId };
   expect((await json('fleet')).records).toMatchObject([confirmed]);
-  expect((await run('why', node.identity)).out).toMatch(/^n1\S+ is well.\s+n1\S+ has been confirmed/);
+  expect((await run('why', node.identity)).out).toMatch(/^n1\S+ is well.\s+It was configured by the helper/);
   expect(await run('restart', node.identity)).toMatchObject({ code: 0 });
 });

@@ -143,7 +143,7 @@ describe('the CLI', () => {
       { identity: 'n1.example.net', reason: 'ADDRESS_REFUSED', refusedBy: 'provisioner' },
     ]);
     expect((await run('status')).out).toMatch(/^refused +1 node: ADDRESS_REFUSED/m);
-    expect((await run('why', 'n1.example.net')).out).toContain('Refused by provisioner');
+    expect((await run('why', 'n1.example.net', '--verbose')).out).toContain('Refused by provisioner');
   });
 
   it('names trust_advertised_host for an unreachable node', async () => {

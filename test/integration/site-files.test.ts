@@ -337,7 +337,7 @@ profiles:
         code: 0,
         err: '',
       });
-      const withoutRevision = (text: string) => text.replace(/\b[\da-f]{16}\b/, '');
+      const withoutRevision = (text: string) => text.replace(/revision [\da-f]{8}\b/, '');
       expect(withoutRevision(await render(directory))).toBe(withoutRevision(before));
       expect(statSync(join(directory, 'secrets')).mode & 0o777).toBe(0o700);
       expect(existsSync(join(directory, 'secrets/unused'))).toBe(true);

@@ -36,12 +36,12 @@ describe('slipway and a provisioner', () => {
     expect(hosts.out).toMatch(/^good\.example\.net +held .*PROVISIONED/m);
     const failed = await run('why', 'bad.example.net');
     expect(failed).toMatchObject({ code: 0, err: '' });
-    expect(failed.out).toContain('FAILED NOT_PROVISIONING');
-    expect(failed.out).toMatch(/^bad\.example\.net failed at the identify step: .*provisioning mode/m);
-    expect(failed.out).toContain('What to do: ');
-    const held = await run('why', 'good.example.net');
-    expect(held.out).toMatch(/Waiting for the hold to end, until \d\d:\d\d:\d\d \(.* left\)\./);
-    expect(held.out.split('\n').length).toBeLessThan(24);
+    expect(failed.out).toMatch(/^bad\.example\.net is failing\..*provisioning mode/s);
+    expect(failed.out.match(/What to do: /g)).toHaveLength(1);
+    expect((await run('why', 'bad.example.net', '-v')).out).toMatch(/FAILED NOT_PROVISIONING +IDENTIFY/);
+    const held = await run('why', 'good.example.net', '--verbose');
+    expect(held.out).toMatch(/waiting for +the hold to end, in .*, at \d\d:\d\d:\d\d/);
+    expect((await run('why', 'good.example.net')).out.split('\n').length).toBeLessThan(24);
     expect(JSON.parse((await run('host', 'good.example.net', '--json')).out)).toMatchObject({
       host: { identity: 'good.example.net', state: 'HOST_STATE_HELD', lastOutcome: 'OUTCOME_PROVISIONED' },
       runs: [{ outcome: 'OUTCOME_PROVISIONED' }],

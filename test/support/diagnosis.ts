@@ -2,10 +2,10 @@
 
 import type { RecordSources } from '../../services/provisioner/api/node-records.js';
 import { diagnose } from '../../services/provisioner/diagnosis/diagnose.js';
-import type { SiteWatch } from '../../services/provisioner/diagnosis/site-watch.js';
 import type { SiteState } from '../../services/provisioner/diagnosis/subject.js';
 import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
 import { partitionCount } from '../../services/provisioner/model/partition.js';
+import { HealthCache, type HealthCacheOptions } from '../../services/provisioner/selection/health-cache.js';
 import { NodeSelector, type SelectorOptions } from '../../services/provisioner/selection/selector.js';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 
@@ -20,9 +20,9 @@ export const quietSite: SiteState = {
   isPaused: false,
 };
 
-export function watchOf(clock: Clock, site = quietSite): Pick<SiteWatch, 'cached' | 'current'> {
+export function watchOf(clock: Clock, site = quietSite): HealthCacheOptions['site'] {
   const cached = () => (record: NodeRecord) => diagnose(record, site, clock.now());
-  return { cached, current: async () => cached() };
+  return { cached, current: async () => cached(), expire: () => {}, cacheKey: () => '' };
 }
 
 /** @param owned the records that the filters without a column in the store search */
@@ -44,5 +44,6 @@ export function sourcesOf(
   };
   const site = watchOf(clock);
   const logPosition = () => ({ logId: 'log', sequence: 0 });
-  return { nodes: new NodeSelector({ records, site, clock, logPosition }), site, clock };
+  const health = new HealthCache({ records, site, clock });
+  return { nodes: new NodeSelector({ records, site, health, clock, logPosition }), site, clock };
 }

@@ -12,7 +12,7 @@ import {
 import { expandHome } from '../../../shared/files/home.js';
 import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { Identity } from '../../../shared/model/identity.js';
-import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
+import { shortRevision, withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count, quote } from '../../../shared/text.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
@@ -35,7 +35,7 @@ import {
   type RolloutFlags,
   roll,
 } from '../../rollout/start.js';
-import { warnAboutNodes, withoutRepeatedWarnings } from '../../rollout/update-warnings.js';
+import { warnAboutNodes } from '../../rollout/update-warnings.js';
 import { readCheckout } from '../../site/checkout.js';
 import { defaultProfilesFile } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
@@ -89,7 +89,12 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
       const local = flags.revision === undefined ? await readLocal(path, terminal) : undefined;
       await withRevisions(flags, terminal, async (provisioner) => {
         const candidate = local ?? (await readStored(provisioner, flags.revision));
-        const context = { flags, args, provisioner, terminal: withoutRepeatedWarnings(terminal) };
+        const context = {
+          flags,
+          args,
+          provisioner,
+          terminal: { ...terminal, shownWarnings: new Set<string>() },
+        };
         const matching = await findMatching(candidate.set, context);
         const matchesNone = matching.length === 0 && hasFilter(flags);
         if (matchesNone) terminal.err('warning: no node matches the filters, so none will be updated\n');
@@ -123,7 +128,8 @@ async function apply(
   const { id, currentId, needsPublishing, warnings } = proposal.response;
   for (const warning of warnings) terminal.err(`warning: ${printable(warning)}\n`);
   if (id === currentId && !needsPublishing) {
-    write(`Revision ${id} is already current.\n`);
+    write(`Revision ${shortRevision(id)} is already current.\n`);
+    if (candidate.set.secrets.size > 0) write('A changed secret needs no new revision, only an update.\n');
     return await update(matching, { revision: id, previousRevision: id, published: false }, context);
   }
 
@@ -141,6 +147,7 @@ async function apply(
     )),
     proposal: proposal.response,
     commit: candidate.commit,
+    hasFilter: hasFilter(flags),
     publication: profiles?.publication,
     selected: planned.plan.updatesEnabled ? updates.map(({ identity }) => identity) : [],
   };
@@ -165,7 +172,7 @@ async function apply(
     commit: candidate.commit,
     isUndo: flags.revision !== undefined,
   });
-  write(`Published revision ${id}.\n`);
+  write(`Published revision ${shortRevision(id)}.\n`);
   if (lateMembers.length > 0)
     throw new CommandError(
       `no rollout was started, because these members have not loaded the revision, or have other values of its secrets: ${printable(lateMembers.join(', '))}; check "slipway status", and run the command again`,
@@ -244,7 +251,7 @@ async function update(
 /** Names the site, because the current context may not be the intended one. */
 function describeAction({ proposal, selected: { length } }: Review, site: string, flags: Flags): string {
   const rollout = length > 0 ? ` and update ${count(length, 'node')}${paceOf(flags, length)}` : '';
-  return `publish revision ${proposal.id} at site ${printable(site)}${rollout}`;
+  return `publish revision ${shortRevision(proposal.id)} at site ${printable(site)}${rollout}`;
 }
 
 function summaryOf({ proposal, files, diff, broken }: Review) {

@@ -11,6 +11,7 @@ import {
   RevisionServiceService as revisions,
 } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { CommandError, exitCodes } from '../../command-error.js';
 import type { Connection } from '../../connection/connect.js';
 import type { PlanOptions } from '../../connection/plan.js';
@@ -70,7 +71,7 @@ export class Proposal {
       );
     } catch (error) {
       if (!(error instanceof CommandError) || error.exitCode !== exitCodes.unreachable) throw error;
-      const advice = `Revision ${id} may be current, but no rollout was started. Run the command again.`;
+      const advice = `Revision ${shortRevision(id)} may be current, but no rollout was started. Run the command again.`;
       throw new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode });
     }
   }

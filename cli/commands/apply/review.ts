@@ -5,6 +5,7 @@ import type {
   BrokenNode,
   ProposeRevisionResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { shortCommit } from '../../presentation/describe/revisions.js';
@@ -18,6 +19,7 @@ import type { CandidatePlan } from './proposal.js';
 export interface Review extends CandidatePlan, Changes {
   readonly proposal: ProposeRevisionResponse;
   readonly commit: string;
+  readonly hasFilter: boolean;
   readonly publication: PublicationStatus | undefined;
   /** The nodes that the rollout would update. */
   readonly selected: readonly string[];
@@ -48,9 +50,9 @@ function titled(title: string, lines: readonly string[]): string[] {
 }
 
 function headline({ proposal: { id, currentId }, commit, publication }: Review): string {
-  const name = `Revision ${id}${commit && ` (commit ${shortCommit(commit)})`}`;
+  const name = `Revision ${shortRevision(id)}${commit && ` (commit ${shortCommit(commit)})`}`;
   if (currentId === '') return `${name} is the site's first:`;
-  if (currentId !== id) return `${name} replaces ${printable(currentId)}:`;
+  if (currentId !== id) return `${name} replaces ${printable(shortRevision(currentId))}:`;
   return publication?.isRestored
     ? `${name} is the one that was restored. Publish it only if it is your latest revision.`
     : `${name} is current, but is not in use: ${printable(publication?.whyNone ?? '')}`;
@@ -67,14 +69,14 @@ function brokenLines(broken: readonly BrokenNode[], isFull: boolean, view: View)
   });
 }
 
-function consequences({ proposal, plan, selected }: Review): string[] {
+function consequences({ proposal, plan, selected, hasFilter }: Review): string[] {
   const filtered = plan.nodes.filter((node) => node.selected).length - selected.length;
   return [
-    'New, waiting and reprovisioned machines receive the revision at once, whatever the filters are.',
+    `New, waiting and reprovisioned machines receive the revision at once${hasFilter ? ', whatever the filters are' : ''}.`,
     ...proposal.outdatedRollouts.map(
       (id) => `Rollout ${printable(id)} will stop, because the revision changes its remaining nodes.`,
     ),
-    ...(plan.updatesEnabled && filtered > 0
+    ...(hasFilter && plan.updatesEnabled && filtered > 0
       ? [`The filters leave out ${count(filtered, 'node')}. To update them later, apply again.`]
       : []),
     ...(plan.updatesEnabled

@@ -3,8 +3,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { isServiceUnverified } from '../../../client/certificate-failure.js';
-import type { HealthCounts } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import {
+  type GetFleetHealthResponse,
   GetFleetTotalsResponse,
   NodeOrder,
   NodeRecord,
@@ -24,11 +24,12 @@ import {
 } from '../../connection/records.js';
 import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../../options/node-filter.js';
 import { wholeNumberParser } from '../../options/parsers.js';
+import { assessmentNotes } from '../../presentation/describe/assessment.js';
 import { csvHeader, csvRows } from '../../presentation/fleet/csv.js';
-import { RecordTable, summaryLine, totalsLines } from '../../presentation/fleet/lines.js';
+import { briefColumns, healthLine, RecordTable, totalsLines } from '../../presentation/fleet/lines.js';
 import { jsonText } from '../../presentation/json/print.js';
 import { formatClock } from '../../presentation/text/time.js';
-import { viewOf } from '../../presentation/text/view.js';
+import { type View, viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
 import { ansibleInventory } from './ansible.js';
 import { type ExportOptions, exportedNodes } from './export.js';
@@ -51,6 +52,7 @@ interface Options extends ConnectionOptions, FilterOptions {
   readonly sort?: keyof typeof orders;
   readonly reverse?: true;
   readonly watch?: true;
+  readonly verbose?: true;
   readonly json?: true;
   readonly csv?: true;
   readonly format?: 'ansible' | 'prometheus';
@@ -77,6 +79,7 @@ export function defineFleet(command: Command, terminal: Terminal): void {
     )
     .option('--reverse', 'sort in descending order')
     .option('--watch', 'refresh every second until stopped')
+    .option('-v, --verbose', 'show states, codes and times, and the totals by state and reason')
     .option('--json', 'print JSON')
     .addOption(new Option('--csv', 'print all matching nodes as CSV').conflicts(['json', 'watch']))
     .addOption(
@@ -100,7 +103,8 @@ export function defineFleet(command: Command, terminal: Terminal): void {
       throw new UsageError('--target needs --format');
     if (options.port !== undefined && options.format !== 'prometheus')
       throw new UsageError('--port needs --format prometheus');
-    return withFleet(options, terminal, (connection) => {
+    const allowIncomplete = options.watch ?? !(options.format || options.csv || options.json);
+    return withFleet({ ...options, allowIncomplete }, terminal, (connection) => {
       if (options.format) return printExport(connection, options, terminal);
       if (options.csv) return printCsv(connection, options, terminal);
       const show = options.watch ? watch : options.json ? printDocument : printTable;
@@ -114,9 +118,12 @@ function totalsOf(connection: FleetConnection, options: Options): Promise<GetFle
 }
 
 /** Returns undefined unless it covers every matching node. */
-async function healthOf(connection: FleetConnection, options: Options): Promise<HealthCounts | undefined> {
+async function healthOf(
+  connection: FleetConnection,
+  options: Options,
+): Promise<GetFleetHealthResponse | undefined> {
   const health = await fleetHealth(connection, filterOf(options));
-  return health instanceof CommandError || health?.unavailable.length ? undefined : health?.nodes;
+  return health instanceof CommandError || health?.unavailable.length ? undefined : health;
 }
 
 function noNodesMessage(options: Options): string {
@@ -129,16 +136,35 @@ function sortingOf({ sort, reverse }: Options): Sorting {
   return { order: sort && orders[sort], descending: reverse };
 }
 
+function headerLines(
+  totals: GetFleetTotalsResponse,
+  health: GetFleetHealthResponse | undefined,
+  { verbose }: Options,
+  view: View,
+): string[] {
+  const [summary, ...reasons] = verbose
+    ? totalsLines(totals, health?.nodes, view)
+    : [healthLine(totals, health?.nodes, view)];
+  return [[summary, ...assessmentNotes(health)].join('; '), ...reasons];
+}
+
+function tableOf({ verbose, sort = 'identity', expiresWithin, watch }: Options, view: View): RecordTable {
+  if (verbose) return new RecordTable(view);
+  const wanted = [sort.toUpperCase(), ...(expiresWithin === undefined ? [] : ['EXPIRES'])];
+  // Wrapped rows would push the totals off a screen that is redrawn.
+  return new RecordTable(view, briefColumns(wanted, watch ? 'truncate' : 'wrap'));
+}
+
 async function printTable(connection: FleetConnection, options: Options, terminal: Terminal): Promise<void> {
   const view = viewOf(terminal);
   const [totals, health] = await Promise.all([totalsOf(connection, options), healthOf(connection, options)]);
   if (totals.total === 0) {
-    terminal.err(`${noNodesMessage(options)}\n`);
+    terminal.err(`${[noNodesMessage(options), ...assessmentNotes(health)].join('; ')}\n`);
     return;
   }
   const limit = options.limit ?? (view.columns === undefined ? Number.POSITIVE_INFINITY : terminalRows.once);
-  terminal.out(`${totalsLines(totals, health, view).join('\n')}\n${limit > 0 ? '\n' : ''}`);
-  const table = new RecordTable(view);
+  terminal.out(`${headerLines(totals, health, options, view).join('\n')}\n${limit > 0 ? '\n' : ''}`);
+  const table = tableOf(options, view);
   for await (const records of recordPages(connection, filterOf(options), limit, sortingOf(options))) {
     terminal.out(textOf(table.lines(records)));
     await terminal.drained();
@@ -233,7 +259,12 @@ async function screenOf(connection: FleetConnection, options: Options, terminal:
   const view = viewOf(terminal);
   const more =
     totals.total > records.length && records.length > 0 ? [`${totals.total - records.length} more`] : [];
-  return textOf([...totalsLines(totals, health, view), '', ...new RecordTable(view).lines(records), ...more]);
+  return textOf([
+    ...headerLines(totals, health, options, view),
+    '',
+    ...tableOf(options, view).lines(records),
+    ...more,
+  ]);
 }
 
 async function changeLineOf(
@@ -242,8 +273,10 @@ async function changeLineOf(
   terminal: Terminal,
 ): Promise<string> {
   const totals = await totalsOf(connection, options);
-  if (options.json === undefined)
-    return `${summaryLine(totals, await healthOf(connection, options), viewOf(terminal))}\n`;
+  if (options.json === undefined) {
+    const [summary] = headerLines(totals, await healthOf(connection, options), options, viewOf(terminal));
+    return `${summary}\n`;
+  }
   const json = await jsonConverters();
   const records = await allRecords(connection, filterOf(options), options.limit ?? 0, sortingOf(options));
   return `${printableJson(JSON.stringify({ totals: json.totals(totals), records: records.map(json.record) }))}\n`;

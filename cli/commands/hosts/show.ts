@@ -23,6 +23,7 @@ import { type View, viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
 
 interface Options extends ConnectionOptions {
+  readonly verbose?: true;
   readonly files?: true;
   readonly facts?: true;
   readonly json?: true;
@@ -34,6 +35,7 @@ export function defineHost(command: Command, terminal: Terminal): void {
 
 export function defineWhy(command: Command, terminal: Terminal): void {
   command
+    .option('-v, --verbose', 'show every finding, and the states, waits, credentials and runs')
     .option('--files', 'also list the files that the node was sent')
     .option('--facts', 'also show the facts that the node has reported');
   defineCommand(command, terminal, whyLines);
@@ -54,7 +56,8 @@ function defineCommand(
         : undefined;
       if (options.json) return terminal.out(await documentOf(host, delivery));
       const view = viewOf(terminal);
-      const lines = [...render(host, view), ...(delivery ? deliveryLines(delivery, options, view) : [])];
+      const account = options.verbose ? hostDetails(host, view) : render(host, view);
+      const lines = [...account, ...(delivery ? deliveryLines(delivery, options, view) : [])];
       terminal.out(`${lines.join('\n')}\n`);
     }),
   );

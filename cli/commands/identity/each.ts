@@ -1,6 +1,8 @@
 // Applies one change to several names, and reports each result.
 
+import { status } from '@grpc/grpc-js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
 import { type MessageCodec, toDocument } from '../../presentation/json/document.js';
@@ -56,12 +58,16 @@ export async function changeEach<Request extends { readonly identity: string }, 
     } else {
       results.push({ identity, error: error.message });
       codes.add(error.exitCode);
-      terminal.err(
-        `slipway: ${error.message.includes(identity) ? '' : `${printable(identity)}: `}${error.message}\n`,
-      );
+      const subject = namesNode(error) ? '' : `${printable(identity)}: `;
+      terminal.err(`slipway: ${subject}${error.message}\n`);
     }
   }
   if (json) terminal.out(jsonDocument({ results }));
   const [code] = codes;
   if (code !== undefined) throw new SilentExitError(codes.size === 1 ? code : exitCodes.failed);
+}
+
+/** The provisioner names a node that is unknown or in the wrong state. */
+function namesNode({ cause }: CommandError): boolean {
+  return cause instanceof RpcError && [status.NOT_FOUND, status.FAILED_PRECONDITION].includes(cause.code);
 }

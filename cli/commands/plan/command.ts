@@ -59,12 +59,15 @@ async function showPlan(identity: string | undefined, options: Options, terminal
     if (options.json) return await printDocument(plan, terminal);
     const flags = options.allowRemoval && plan.updatesEnabled ? ['--allow-removal'] : [];
     const isPartial = identity !== undefined || hasFilter(options);
+    const status = listed(
+      await extra(connection.call(ProvisionerServiceService.getStatus, {}, extraTimeoutMs)),
+    );
     const layout = {
       full: options.full === true,
       selection: selectionOf(identity, options).concat(flags),
       failedElsewhere: isPartial ? await failedElsewhere(api, plan) : [],
-      isPaused: listed(await extra(connection.call(ProvisionerServiceService.getStatus, {}, extraTimeoutMs)))
-        ?.pause?.paused,
+      isPaused: status?.pause?.paused,
+      isPublishing: status?.profiles?.publication !== undefined,
     };
     terminal.out(`${planLines(plan, layout, viewOf(terminal)).join('\n')}\n`);
   });

@@ -9,7 +9,7 @@ test('profiles check prints warnings, and fails on them only with --strict', asy
   const file = writeProfiles(risky);
   expect(await slipway(['profiles', 'check', file])).toMatchObject({
     code: 0,
-    out: expect.stringMatching(/^ok: 1 profile, 0 data rows, revision \w{16}\n$/),
+    out: expect.stringMatching(/^ok: 1 profile, 0 data rows, revision \w{8}\n$/),
     err: expect.stringMatching(/^warning: profiles.yaml, line 2: the profile p issues certificates/),
   });
   const { code, out } = await slipway(['profiles', 'check', file, '--strict', '--json']);
@@ -102,4 +102,29 @@ test('profiles render escapes text, and has an exit code for a failure and for n
   expect((await render('n2')).code).toBe(3);
   expect((await render('n 2')).code).toBe(2);
   expect((await render('n1', '--facts', '{')).code).toBe(2);
+});
+
+test('only profiles that are not published need secrets_dir', async () => {
+  const yaml = oneProfile('secrets: [pw]', 'configuration: { k: "{{ secrets.pw }}" }');
+  const settings = 'tls: {mode: insecure}\ndiscovery: [d:1]\ndata_dir: data\nprofiles: profiles.yaml';
+  const file = writeProfiles(yaml, { settings });
+  const accepted = [
+    ['check', file, '--publish'],
+    ['check', writeProfiles(yaml, { 'provisioner.yaml': 'publish: true' })],
+    ['render', 'n1', '--profiles', file],
+    ['diff', file, file, '--node', 'n1'],
+  ];
+  for (const args of accepted)
+    expect(await slipway(['profiles', ...args])).toMatchObject({
+      code: 0,
+      err: expect.not.stringContaining('secrets_dir'),
+    });
+  expect(await slipway(['profiles', 'check', file])).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('check them with --publish'),
+  });
+  expect(await slipway(['config', 'check', 'provisioner', join(file, '../settings')])).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('set secrets_dir in this file'),
+  });
 });

@@ -10,13 +10,19 @@ import {
 } from '../../../services/provisioner/offline/profiles.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { expandHome } from '../../../shared/files/home.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
 import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from '../../options/node-values.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { readCheckout } from '../../site/checkout.js';
-import { defaultProfilesFile, findUnreadableProfileFiles, profileFilesAt } from '../../site/profiles.js';
+import {
+  defaultProfilesFile,
+  findUnreadableProfileFiles,
+  isInPublishingSite,
+  profileFilesAt,
+} from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
 import { defineDiff } from './diff-command.js';
 import { renderedDocument, renderedLines } from './lines.js';
@@ -87,8 +93,10 @@ function reportInvalid({ message }: ConfigError, terminal: Terminal): SilentExit
 
 async function check(file: string, options: CheckOptions, terminal: Terminal): Promise<void> {
   const refusal = options.publish && (await whyNotPublishable(file, terminal));
-  const loaded =
-    refusal ?? (await load(file, terminal, { secrets: options.secrets ? 'READ_IF_PRESENT' : 'MASK' }));
+  const isPublished = options.publish ?? (await isInPublishingSite(expandHome(file, terminal.env)));
+  const secrets = options.secrets ? 'READ_IF_PRESENT' : 'MASK';
+  const needsSecretsDir = isPublished ? undefined : 'UNLESS_PUBLISHED';
+  const loaded = refusal ?? (await load(file, terminal, { secrets, needsSecretsDir }));
   if (loaded instanceof ConfigError) {
     if (!options.json) throw reportInvalid(loaded, terminal);
     terminal.out(jsonDocument({ ok: false, problems: loaded.problems, warnings: [] }));
@@ -115,12 +123,13 @@ async function check(file: string, options: CheckOptions, terminal: Terminal): P
     );
   } else {
     for (const warning of warnings) terminal.err(`warning: ${printable(warning)}\n`);
-    const why = options.secrets ? ', because secrets_dir is missing, unreadable or empty' : '';
+    const why =
+      options.secrets && !isPublished ? ', because secrets_dir is missing, unreadable or empty' : '';
     if (unreadSecrets.length > 0)
       terminal.err(`note: these secrets were not read${why}: ${unreadSecrets.join(', ')}\n`);
     if (ok)
       terminal.out(
-        `ok: ${count(profiles, 'profile')}, ${count(rows, 'data row')}, revision ${set.revision}\n`,
+        `ok: ${count(profiles, 'profile')}, ${count(rows, 'data row')}, revision ${shortRevision(set.revision)}\n`,
       );
   }
   if (!ok) throw new SilentExitError(exitCodes.usage);

@@ -3,6 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Evaluation } from '../../../services/provisioner/offline/profiles.js';
 import { isMap } from '../../../shared/config/freeze.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 
@@ -36,7 +37,7 @@ export function renderedLines({
   reply: { files = [], ...rest },
 }: Rendered): string[] {
   return [
-    `${identity}: profile ${printable(profile)}, revision ${revision}`,
+    `${identity}: profile ${printable(profile)}, revision ${shortRevision(revision)}`,
     ...valueLines(rest, ''),
     ...files.flatMap(fileLines),
   ];

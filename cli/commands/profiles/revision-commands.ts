@@ -10,6 +10,7 @@ import {
   ListRevisionsResponse,
   RevisionServiceService,
 } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError, UsageError } from '../../command-error.js';
@@ -70,9 +71,13 @@ async function listHistory(
     return terminal.err('no revision has been published; run "slipway apply"\n');
   const view = viewOf(terminal);
   const rows = response.revisions.map(({ id, publishedAt, publishedBy, commit }, index) =>
-    [id, formatTime(publishedAt, view), publishedBy, shortCommit(commit), index === 0 ? 'current' : ''].map(
-      (cell) => printable(cell),
-    ),
+    [
+      shortRevision(id),
+      formatTime(publishedAt, view),
+      publishedBy,
+      shortCommit(commit),
+      index === 0 ? 'current' : '',
+    ].map((cell) => printable(cell)),
   );
   terminal.out(`${table(columns, rows, view).join('\n')}\n`);
 }
@@ -89,7 +94,8 @@ async function exportFiles(
   const { id } = await findRevision(connection, revision);
   const bundle = await fetchBundle(connection, id);
   const problem = bundleProblem(bundle);
-  if (problem !== undefined) throw new CommandError(`cannot export revision ${id}: ${printable(problem)}`);
+  if (problem !== undefined)
+    throw new CommandError(`cannot export revision ${shortRevision(id)}: ${printable(problem)}`);
   for (const { path, content } of bundle.files) {
     const target = join(directory, path);
     try {
@@ -99,5 +105,7 @@ async function exportFiles(
       throw new CommandError(printable(`cannot write ${target}: ${messageOf(cause)}`), { cause });
     }
   }
-  terminal.out(`Wrote ${count(bundle.files.length, 'file')} of revision ${id} to ${printable(directory)}.\n`);
+  terminal.out(
+    `Wrote ${count(bundle.files.length, 'file')} of revision ${shortRevision(id)} to ${printable(directory)}.\n`,
+  );
 }

@@ -6,11 +6,12 @@ import {
   NodeHealth,
 } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { enumName } from '../text/enum-name.js';
 import { printableLines, summariseLines } from '../text/multiline.js';
 import { sentence } from '../text/sentence.js';
-import { colourise, type Style } from '../text/style.js';
+import { colourise, type Style, type StyledText } from '../text/style.js';
 import { formatClock } from '../text/time.js';
 import type { View } from '../text/view.js';
 
@@ -52,10 +53,12 @@ export function severityStyle(severity: string): Style | undefined {
   return severity === 'WARNING' ? 'busy' : 'bad';
 }
 
-/** Returns a sentence such as `web-1 is well.`, or an empty string if the provisioner is too old. */
-export function verdictOf(record: NodeRecord): string {
-  const health = healthOf(record);
-  return health === undefined ? '' : `${printable(record.identity)} is ${health}.`;
+/** Continues a sentence after a diagnosed node's name, with its most urgent finding or the source of its configuration. */
+export function summaryOf({ findings: [first], profile, revision = '', lastRunAt }: NodeRecord): string {
+  if (first !== undefined) return printable(first.cause);
+  if (profile) return printable(`has the profile ${profile}, revision ${shortRevision(revision)}`);
+  // A record that was rebuilt from the node's report does not name its profile.
+  return lastRunAt === undefined ? 'reports that it is configured' : 'was configured by the helper';
 }
 
 /** Returns the cause and its details on one line. It continues a sentence after the node's name. */
@@ -63,25 +66,20 @@ export function causeOf({ cause, details }: Finding): string {
   return printable(cause) + (details === '' ? '' : ` (${summariseLines(details)})`);
 }
 
-export interface DescribedFinding {
-  readonly heading: string;
-  readonly style: Style | undefined;
-  /** The lines of a hook's output or of another message. */
-  readonly details: readonly string[];
-  readonly advice: string;
-}
-
-/** Leaves out the details and the advice that an earlier finding has too. */
-export function describeFindings(findings: readonly Finding[], view: View): DescribedFinding[] {
-  return findings.map(({ code, severity, cause, details, advice, since }, index) => {
+/** Lists the findings with their codes. Leaves out the details and the advice that an earlier one has too. */
+export function findingLines(findings: readonly Finding[], view: View): StyledText[] {
+  return findings.flatMap(({ code, severity, cause, details, advice, reason, since }, index) => {
     const earlier = findings.slice(0, index);
+    const codes = reason === '' || reason === code ? code : `${code} (${reason})`;
     const time = since === undefined ? '' : `, since ${formatClock(since, view)}`;
-    return {
-      heading: printable(`${code}${time}: ${sentence(`it ${cause}`)}`),
-      style: severityStyle(severity),
-      details: earlier.some((each) => each.details === details) ? [] : printableLines(details),
-      advice: earlier.some((each) => each.advice === advice) ? '' : adviceLine(advice),
-    };
+    const body = [
+      ...(earlier.some((each) => each.details === details) ? [] : printableLines(details)),
+      earlier.some((each) => each.advice === advice) ? '' : adviceLine(advice),
+    ];
+    return [
+      { text: printable(`${codes}${time}: ${sentence(`it ${cause}`)}`), style: severityStyle(severity) },
+      ...body.filter(Boolean).map((line) => `  ${line}`),
+    ];
   });
 }
 

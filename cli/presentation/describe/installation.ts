@@ -9,8 +9,8 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import type { NodePlan } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { isWithdrawn } from '../../../shared/model/causes.js';
 import { describeCredential, isCredentialId } from '../../../shared/model/installation.js';
-import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { enumName } from '../text/enum-name.js';

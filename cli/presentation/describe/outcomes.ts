@@ -54,7 +54,7 @@ const descriptions: Readonly<Record<Outcome, string>> = {
   [Outcome.UNSPECIFIED]: 'running',
   [Outcome.PROVISIONED]: 'configured and restarted',
   [Outcome.UPGRADED]: 'upgraded',
-  [Outcome.SHUT_DOWN]: 'shut down by the helper',
+  [Outcome.SHUT_DOWN]: 'shut down by the site',
   [Outcome.DEFERRED]: 'deferred',
   [Outcome.REFUSED]: 'refused',
   [Outcome.UPGRADE_FAILED]: 'upgrade failed',
@@ -87,19 +87,15 @@ export function describeRunMessage({
   return isCause ? cancelCauses[message as CancelCause] : summariseLines(message);
 }
 
-/** Returns the meaning of a run's failure reason or outcome, followed by its message. */
+/** Describes a run beside its outcome and reason. The message of a failure is more exact than its reason's meaning. */
 export function describeRunResult(run: {
   readonly outcome: Outcome;
   readonly reason: string;
   readonly message: string;
+  readonly cause?: string | undefined;
 }): string {
-  const meaning = describeReason(run.reason) || (descriptions[run.outcome] ?? '');
+  const meaning = describeReason(run.reason, run.cause) || (descriptions[run.outcome] ?? '');
   const message = describeRunMessage(run);
-  // A message with the same subject, such as "the helper exited with code 1", would repeat the meaning.
-  if (firstTwoWords(message) === firstTwoWords(meaning)) return message;
+  if (run.outcome === Outcome.FAILED && message !== '') return message;
   return [meaning, message].filter((part) => part !== '').join(': ');
-}
-
-function firstTwoWords(text: string): string {
-  return text.split(' ', 2).join(' ').replace(/'s$/, '');
 }

@@ -1,12 +1,17 @@
-// Names and styles host states.
+// Names and styles host states and the steps of a run.
 
-import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { HostState, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { enumName } from '../text/enum-name.js';
 import type { Style, StyledText } from '../text/style.js';
 
 /** Returns the lower-case name, such as `backing off`. */
 export function stateName(state: HostState): string {
   return enumName(HostState, state).toLowerCase().replaceAll('_', ' ');
+}
+
+/** Returns a step's name for people. In the API's step HELPER, either a profile or the helper decides. */
+export function stepName(step: Step): string {
+  return step === Step.HELPER ? 'DECIDE' : enumName(Step, step);
 }
 
 const styles: Partial<Record<HostState, Style>> = {

@@ -1,4 +1,4 @@
-// Describes wait causes as phrases that follow "Waiting for".
+// Describes wait causes as phrases that follow "waiting for".
 
 import { WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 
@@ -11,7 +11,7 @@ const descriptions: Readonly<Record<WaitCause, string>> = {
   [WaitCause.HOLD]: 'the hold to end',
   [WaitCause.BACKOFF]: 'the backoff to end',
   [WaitCause.DEFERRED]: 'the deferral to end',
-  [WaitCause.SIGHTING]: 'the next sighting',
+  [WaitCause.SIGHTING]: 'the node to report',
   [WaitCause.NODE]: 'the node',
   [WaitCause.HELPER_SLOT]: 'a free helper slot',
   [WaitCause.HELPER]: 'the helper',

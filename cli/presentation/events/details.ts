@@ -13,14 +13,14 @@ import {
   type StepFailed,
   type UpdateStarted,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { activationReason } from '../../../shared/model/activation-failure.js';
+import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { credentialName, updateResult } from '../describe/installation.js';
 import { outcomeName } from '../describe/outcomes.js';
 import { shortCommit } from '../describe/revisions.js';
-import { stateName } from '../describe/states.js';
+import { stateName, stepName } from '../describe/states.js';
 import { enumName } from '../text/enum-name.js';
 import { joinLines } from '../text/multiline.js';
 import { formatClock, formatWireDuration } from '../text/time.js';
@@ -49,7 +49,7 @@ export function describeEvent({ details, node }: Event, view: View): string {
     }
     case 'stepCompleted': {
       const { step, tries, duration } = details.value;
-      return `${enumName(Step, step)} in ${formatWireDuration(duration)}${tries > 1 ? `, ${tries} attempts` : ''}`;
+      return `${stepName(step)} in ${formatWireDuration(duration)}${tries > 1 ? `, ${tries} attempts` : ''}`;
     }
     case 'stepFailed':
       return stepFailed(details.value);
@@ -74,7 +74,7 @@ export function describeEvent({ details, node }: Event, view: View): string {
       const { message, failuresInARow, nextAttemptAt } = details.value;
       const streak = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
       const next = nextAttemptAt === undefined ? '' : `; next attempt at ${formatClock(nextAttemptAt, view)}`;
-      const result = activationReason(message) === 'ROLLBACK_FAILED' ? 'ROLLBACK_FAILED' : 'rolled back';
+      const result = details.value.reason === 'ROLLBACK_FAILED' ? 'ROLLBACK_FAILED' : 'rolled back';
       return `${result}${streak}${colon(message)}${next}`;
     }
     case 'provisionLoop': {
@@ -112,7 +112,9 @@ export function describeEvent({ details, node }: Event, view: View): string {
     }
     case 'profilesPublished': {
       const { revision, commit, by } = details.value;
-      return printable(`revision ${revision}${commit && ` (commit ${shortCommit(commit)})`} by ${by}`);
+      return printable(
+        `revision ${shortRevision(revision)}${commit && ` (commit ${shortCommit(commit)})`} by ${by}`,
+      );
     }
     case 'tokenIssued':
     case 'tokenRevoked':
@@ -198,7 +200,7 @@ function stepFailed({ step, attempt, code, reason, message, willRetry, duration 
     .filter((part) => part !== '')
     .map(printable);
   const took = duration === undefined ? '' : ` after ${formatWireDuration(duration)}`;
-  const summary = `${enumName(Step, step)}, attempt ${attempt}${took}: ${[why.join(' '), joinLines(message)].filter((part) => part !== '').join(': ')}`;
+  const summary = `${stepName(step)}, attempt ${attempt}${took}: ${[why.join(' '), joinLines(message)].filter((part) => part !== '').join(': ')}`;
   return willRetry ? `${summary}; will retry` : summary;
 }
 

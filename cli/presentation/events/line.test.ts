@@ -45,7 +45,7 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
   [
     'STEP_COMPLETED',
     { $case: 'stepCompleted', value: { step: Step.HELPER, tries: 2, duration: seconds(1.5) } },
-    'HELPER in 1.5 s, 2 attempts',
+    'DECIDE in 1.5 s, 2 attempts',
   ],
   [
     'STEP_FAILED',

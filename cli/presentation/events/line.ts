@@ -7,7 +7,7 @@ import {
   GapReason,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
+import { isWithdrawn } from '../../../shared/model/causes.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { enumName } from '../text/enum-name.js';
 import { colourise, type Style } from '../text/style.js';

@@ -1,5 +1,5 @@
-import { expect, it } from 'vitest';
-import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import { describe, expect, it } from 'vitest';
+import { HealthCounts, NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import {
   GetFleetTotalsResponse,
   NodeCondition,
@@ -7,7 +7,7 @@ import {
   NodeState,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { fromNoon, plainView } from '../../../test/support/views.js';
-import { RecordTable, totalsLines } from './lines.js';
+import { briefColumns, healthLine, RecordTable, totalsLines } from './lines.js';
 
 function linesFor(failed: number): string[] {
   const states = [
@@ -56,7 +56,7 @@ const enrolled = {
   ...confirmed,
   address: '10.0.0.11:7430',
   profile: 'web',
-  revision: '0123456789abcdef',
+  revision: '0123456789abcdef-9f031498',
   credentialExpiresAt: fromNoon(2_000_000),
   lastSeenAt: fromNoon(-250),
 };
@@ -109,4 +109,43 @@ it('colours only a well node green', () => {
   );
   const [, ...rows] = new RecordTable({ ...plainView, colour: true }).lines(records);
   expect(rows.map((row) => row.includes('\u001b[32m'))).toEqual([true, false]);
+});
+
+describe('without --verbose', () => {
+  const findings = [{ code: 'UPDATE_FAILED', cause: 'could not be updated, because its activation failed' }];
+  const broken = { ...enrolled, health: NodeHealth.FAILING, findings };
+  const briefLines = (record: Parameters<typeof NodeRecord.create>[0], columns = briefColumns([], 'wrap')) =>
+    new RecordTable({ ...plainView, columns: 80 }, columns)
+      .lines([NodeRecord.create(record)])
+      .join('\n')
+      .split('\n');
+
+  it('counts the nodes by health, or by state if their health is unknown', () => {
+    const totals = { total: 3, states: [{ state: NodeState.CONFIRMED, count: 3 }] };
+    const health = HealthCounts.create({ total: 3, well: 2, failing: 1 });
+    expect(healthLine(totals, health, plainView)).toBe('3 nodes: 2 well, 1 failing');
+    expect(healthLine(totals, undefined, plainView)).toBe('3 nodes: 3 confirmed');
+  });
+
+  it('wraps the whole sentence beside a long name', () => {
+    expect(briefLines({ ...broken, identity: 'web-0001.frankfurt.example.net' })).toEqual([
+      'IDENTITY                        HEALTH   SUMMARY',
+      'web-0001.frankfurt.example.net  failing  could not be updated, because its',
+      '                                         activation failed',
+    ]);
+  });
+
+  it('shows the profile if it fits', () => {
+    expect(briefLines({ ...enrolled, health: NodeHealth.WELL })[1]).toMatch(/net +well +web@01234567$/);
+  });
+
+  it('keeps a wanted column, and can truncate the sentence instead of wrapping it', () => {
+    expect(briefLines(broken, briefColumns(['ADDRESS'], 'truncate')).slice(1)).toEqual([
+      'web-01.example.net  failing  10.0.0.11:7430  could not be updated, because its…',
+    ]);
+  });
+
+  it('shows the states if the provisioner is too old to diagnose', () => {
+    expect(briefLines(confirmed)[0]).toMatch(/^IDENTITY +STATE +SINCE$/);
+  });
 });

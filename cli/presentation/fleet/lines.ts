@@ -7,6 +7,7 @@ import {
   NodeState,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { displayAddress } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
@@ -29,7 +30,7 @@ const styles: Partial<Record<NodeState, Style>> = {
   [NodeState.REFUSED]: 'busy',
 };
 
-const columns: readonly Column[] = [
+const verboseColumns: readonly Column[] = [
   { title: 'IDENTITY', noTruncate: true },
   { title: 'HEALTH', noTruncate: true },
   { title: 'STATE', noTruncate: true },
@@ -48,8 +49,21 @@ const columns: readonly Column[] = [
   { title: 'MESSAGE', optional: true },
 ];
 
+/**
+ * Returns the columns that `slipway fleet` shows by default.
+ *
+ * @param wanted the titles of further columns, which are never truncated
+ */
+export function briefColumns(wanted: readonly string[], overflow: 'wrap' | 'truncate'): Column[] {
+  const shown = verboseColumns.flatMap((column): Column[] => {
+    if (wanted.includes(column.title)) return [{ ...column, noTruncate: true }];
+    return ['IDENTITY', 'HEALTH', 'PROFILE'].includes(column.title) ? [column] : [];
+  });
+  return [...shown, { title: 'SUMMARY', overflow }];
+}
+
 /** Returns the lower-case name, such as `awaiting confirmation`. */
-export function nodeStateName(state: NodeState): string {
+function nodeStateName(state: NodeState): string {
   return enumName(NodeState, state).toLowerCase().replaceAll('_', ' ');
 }
 
@@ -82,12 +96,13 @@ export function totalsLine(totals: StateTotals, view: View): string {
   return `${count(totals.total, 'node')}${totals.total === 0 ? '' : `: ${stateCounts(totals, view)}`}`;
 }
 
-/** Like {@link totalsLine}, followed by the nodes' health if it is known. */
-export function summaryLine(totals: StateTotals, health: HealthCounts | undefined, view: View): string {
-  return totalsLine(totals, view) + (health?.total ? `; ${healthCounts(health, view)}` : '');
+/** Returns a line such as `12 nodes: 10 well, 2 failing`, or the {@link totalsLine} if their health is unknown. */
+export function healthLine(totals: StateTotals, health: HealthCounts | undefined, view: View): string {
+  if (!health?.total) return totalsLine(totals, view);
+  return `${count(health.total, 'node')}: ${healthCounts(health, view)}`;
 }
 
-/** Returns the {@link summaryLine}, then one line for each failure reason. */
+/** Returns a line with the totals by state and by health, then one line for each failure reason. */
 export function totalsLines(
   totals: GetFleetTotalsResponse,
   health: HealthCounts | undefined,
@@ -100,24 +115,31 @@ export function totalsLines(
     return truncate(line.trimEnd(), view.columns ?? line.length);
   });
   const note = reasonsNote(totals);
-  return [summaryLine(totals, health, view), ...reasons, ...(note === '' ? [] : [`  (${note})`])];
+  const summary = totalsLine(totals, view) + (health?.total ? `; ${healthCounts(health, view)}` : '');
+  return [summary, ...reasons, ...(note === '' ? [] : [`  (${note})`])];
 }
 
 /** Formats a table page by page, so that the first rows appear at once. A column widens if a later page needs it. */
 export class RecordTable {
   readonly #view: View;
+  readonly #columns: readonly Column[];
   /** The widest cell of each column so far. Empty before the first page. */
   #widest: readonly StyledText[] = [];
   #header = '';
 
-  constructor(view: View) {
+  constructor(view: View, columns = verboseColumns) {
     this.#view = view;
+    this.#columns = columns;
   }
 
   /** Returns the page's lines, after a header if this is the first page or a column has appeared. */
   lines(records: readonly NodeRecord[]): string[] {
     if (records.length === 0) return [];
-    const rows = records.map((record) => rowOf(record, this.#view));
+    // An older provisioner reports no health, so only the states describe its nodes.
+    const columns = records.some(healthOf) ? this.#columns : verboseColumns;
+    const rows = records
+      .map((record) => cellsOf(record, this.#view))
+      .map((cells) => columns.map(({ title }) => cells[title] ?? ''));
     this.#widest = columns.map((_, index) =>
       rows.reduce<StyledText>((widest, row) => longer(widest, row[index] ?? ''), this.#widest[index] ?? ''),
     );
@@ -129,36 +151,36 @@ export class RecordTable {
   }
 }
 
-/** Returns the first line of the record's message, made safe for a terminal. */
-export function shortMessage({ message }: Pick<NodeRecord, 'message'>): string {
-  return printable(message.trim().split('\n', 1)[0] ?? '');
-}
-
-function rowOf(record: NodeRecord, view: View): StyledText[] {
+/** Returns the cells by the titles of their columns. */
+function cellsOf(record: NodeRecord, view: View): Record<string, StyledText> {
   const { nextRetryAt, consecutiveFailures, lastSeenAt, update, profile, revision = '' } = record;
   const health = healthOf(record);
   const style = health && healthStyles[health];
   const isRetryAhead = nextRetryAt !== undefined && nextRetryAt.getTime() > view.now;
   const age = (date: Date | undefined) =>
     date === undefined ? '' : formatRoughSpan(view.now - date.getTime());
-  return [
-    printable(record.identity),
-    { text: health ?? '', style },
-    styledNodeState(record),
-    formatDistance(record.stateSince, view),
-    styledCondition(record),
-    { text: findingsCell(record, view), style: health === 'well' ? undefined : style },
-    printable(record.reason),
-    consecutiveFailures === 0 ? '' : String(consecutiveFailures),
-    isRetryAhead ? formatDistance(nextRetryAt, view) : '',
-    expiryCell(record, view),
-    update?.state === UpdateState.CONFIRMED ? age(update.since) : '',
-    age(lastSeenAt),
-    profile ? printable(`${profile}@${revision.replaceAll(/(\w{8})\w+/g, '$1')}`) : '',
-    printable(displayAddress(record.address)),
-    printable(record.version),
-    { text: messageCell(record, view), style: 'quiet' },
-  ];
+  const returnedAt = record.unexpectedReturnAt;
+  const returned = returnedAt ? `returned unrequested ${formatDistance(returnedAt, view)} ago` : '';
+  const messages = [returned, describeFaults(record), shortMessage(record)];
+  return {
+    IDENTITY: printable(record.identity),
+    HEALTH: { text: health ?? '', style },
+    STATE: styledNodeState(record),
+    SINCE: formatDistance(record.stateSince, view),
+    CONDITION: styledCondition(record),
+    FINDINGS: { text: findingsCell(record, view), style: health === 'well' ? undefined : style },
+    REASON: printable(record.reason),
+    FAILED: consecutiveFailures === 0 ? '' : String(consecutiveFailures),
+    'RETRY IN': isRetryAhead ? formatDistance(nextRetryAt, view) : '',
+    EXPIRES: expiryCell(record, view),
+    UPDATED: update?.state === UpdateState.CONFIRMED ? age(update.since) : '',
+    SEEN: age(lastSeenAt),
+    PROFILE: profile ? printable(`${profile}@${shortRevision(revision)}`) : '',
+    ADDRESS: printable(displayAddress(record.address)),
+    VERSION: printable(record.version),
+    MESSAGE: { text: messages.filter(Boolean).join('; '), style: 'quiet' },
+    SUMMARY: [printable(record.findings[0]?.cause ?? ''), returned].filter(Boolean).join('; '),
+  };
 }
 
 /** A terminal has room for one code, such as `UPDATE_FAILED +1`. */
@@ -168,12 +190,11 @@ function findingsCell(record: NodeRecord, view: View): string {
   return `${codes[0]} +${codes.length - 1}`;
 }
 
-function messageCell(record: NodeRecord, view: View): string {
-  const { unexpectedReturnAt: returnedAt, message, findings } = record;
-  const returned = returnedAt ? `returned unrequested ${formatDistance(returnedAt, view)} ago` : '';
+/** Returns the first line of the record's message, or else of its first problem. */
+function shortMessage({ message, findings }: NodeRecord): string {
   const problem = findings.find(({ severity }) => severity !== 'INFO');
-  const details = shortMessage({ message: message || problem?.details || (problem?.cause ?? '') });
-  return [returned, describeFaults(record), details].filter(Boolean).join('; ');
+  const text = message || problem?.details || (problem?.cause ?? '');
+  return printable(text.trim().split('\n', 1)[0] ?? '');
 }
 
 function expiryCell({ credentialExpiresAt }: NodeRecord, view: View): StyledText {

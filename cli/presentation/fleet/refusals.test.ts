@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { plainView } from '../../../test/support/views.js';
-import { describeHostRefusals } from './refusals.js';
+import { unexplainedRefusals } from './refusals.js';
 
 const nodeKey = 'SHA256:bbXpuKG6zhzdmnxq256TlqzFBzRl2f6OOg722cYNbU8';
 
@@ -11,7 +11,7 @@ function shownAfterSighting(reason: string, boundKey?: string): number {
     refusals: { refusals: [{ reason, nodeKey, lastAt: new Date(1_000) }] },
     binding: boundKey === undefined ? undefined : { nodeKey: boundKey },
   });
-  return describeHostRefusals(response, plainView).length;
+  return unexplainedRefusals(response, [], plainView).length;
 }
 
 test.each(['APPROVAL_REQUIRED', 'ENROLMENT_CLOSED', 'KEY_MISMATCH', 'NAME_CONTESTED', 'TOKEN_EXHAUSTED'])(

@@ -1,12 +1,14 @@
 // Formats refusals for `slipway nodes --refused`, `slipway status` and `slipway why`.
 
 import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
+import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import type { Refusal, RefusalSummary } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import type { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { proofAdvice } from '../../../shared/refusals/advice.js';
+import { proofFailures } from '../../../shared/model/causes.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
-import { colourise, type StyledText } from '../text/style.js';
+import { sentence } from '../text/sentence.js';
+import type { StyledText } from '../text/style.js';
 import { type Column, table } from '../text/table.js';
 import { formatDistance, formatTime } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -31,7 +33,7 @@ const lastingReasons: ReadonlySet<string> = new Set([
   'KEY_MISMATCH',
   'NAME_CONTESTED',
   'TOKEN_EXHAUSTED',
-  ...Object.keys(proofAdvice),
+  ...Object.keys(proofFailures),
 ]);
 
 /** Returns a table, then the latest message in full and the advice for each reason. */
@@ -48,10 +50,9 @@ export function refusalLines({ refusals }: ListRefusalsResponse, view: View): st
       each.message,
     ].map(printable),
   );
-  const latestByReason = new Map(refusals.toReversed().map((each) => [each.reason, each]));
   return [
     ...table(columns, rows, view),
-    ...[...latestByReason.values()].flatMap((each) => ['', ...explanation(each, view)]),
+    ...latestByReason(refusals).flatMap((each) => ['', ...explanation(each, view)]),
   ];
 }
 
@@ -69,35 +70,46 @@ export function refusalSummaryLines(summary: RefusalSummary | undefined, view: V
   ];
 }
 
-/** Returns a paragraph for each of {@link describeHostRefusals}. */
-export function hostRefusalLines(response: GetHostResponse, view: View): string[] {
-  return describeHostRefusals(response, view).flatMap(({ heading, details }) => [
-    '',
-    ...indented(heading, 0, view.columns).map((text) => colourise({ text, style: 'bad' }, view)),
-    ...details.flatMap((text) => indented(text, 2, view.columns)),
-  ]);
+/** Lists a host's current refusals, each with its code and its advice. */
+export function hostRefusalLines(response: GetHostResponse, view: View): StyledText[] {
+  return currentRefusals(response).flatMap((each): StyledText[] => {
+    const when = `${count(each.count, 'time')}, last ${formatTime(each.lastAt, view)}`;
+    const key = each.nodeKey === undefined ? '' : ` with the node key ${each.nodeKey}`;
+    const text = printable(`Refused by ${each.refusedBy} ${when}, from ${each.source}${key}.`);
+    return [{ text, style: 'bad' }, ...sentencesOf(each).map((line) => `  ${line}`)];
+  });
 }
 
-/** Describes each of a host's refusals, except those that a later sighting has made obsolete, or that a finding covers. */
-export function describeHostRefusals(
-  { host, refusals, binding, record }: GetHostResponse,
+/** Returns a sentence for each reason of the current refusals that none of the findings covers. */
+export function unexplainedRefusals(
+  response: GetHostResponse,
+  findings: readonly Finding[],
   view: View,
-): { readonly heading: string; readonly details: readonly string[] }[] {
+): string[] {
+  const refusals = currentRefusals(response).filter((each) => !findings.some((one) => covers(one, each)));
+  return latestByReason(refusals).map(({ source, lastAt, message }) => {
+    const refused = `A machine at ${source} was refused under this name ${formatDistance(lastAt, view)} ago`;
+    return printable(sentence(`${refused}: ${message}`));
+  });
+}
+
+function covers({ nodeKey, reason }: Finding, refusal: Refusal): boolean {
+  return nodeKey === undefined ? reason === refusal.reason : nodeKey === refusal.nodeKey;
+}
+
+/** Leaves out the refusals that a later sighting has made obsolete. */
+function currentRefusals({ host, refusals, binding }: GetHostResponse): Refusal[] {
   const sightedAt = host?.lastSightedAt?.getTime() ?? 0;
   const isUnresolved = ({ reason, nodeKey }: Refusal) =>
     lastingReasons.has(reason) && nodeKey !== binding?.nodeKey;
-  // A finding about the machine has its key in the command that approves it.
-  const isInFinding = ({ nodeKey }: Refusal) =>
-    nodeKey !== undefined && record?.findings.some(({ advice }) => advice.includes(nodeKey));
-  return (refusals?.refusals ?? [])
-    .filter((each) => !isInFinding(each))
-    .filter((each) => (each.lastAt?.getTime() ?? 0) >= sightedAt || isUnresolved(each))
-    .map((each) => {
-      const when = `${count(each.count, 'time')}, last ${formatTime(each.lastAt, view)}`;
-      const key = each.nodeKey === undefined ? '' : ` with the node key ${each.nodeKey}`;
-      const heading = printable(`Refused by ${each.refusedBy} ${when}, from ${each.source}${key}.`);
-      return { heading, details: sentencesOf(each) };
-    });
+  return (refusals?.refusals ?? []).filter(
+    (each) => (each.lastAt?.getTime() ?? 0) >= sightedAt || isUnresolved(each),
+  );
+}
+
+/** @param refusals newest first */
+function latestByReason(refusals: readonly Refusal[]): Refusal[] {
+  return [...new Map(refusals.toReversed().map((each) => [each.reason, each])).values()];
 }
 
 function explanation(refusal: Refusal, view: View): string[] {

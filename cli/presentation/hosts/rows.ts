@@ -1,12 +1,11 @@
 // Formats the table of `slipway hosts`.
 
-import { HostState, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { Confirmation, type Host } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { displayAddress } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { describeRunMessage, styledOutcome } from '../describe/outcomes.js';
-import { styledState } from '../describe/states.js';
-import { enumName } from '../text/enum-name.js';
+import { stepName, styledState } from '../describe/states.js';
 import { type StyledText, withText } from '../text/style.js';
 import { type Column, table } from '../text/table.js';
 import { formatDistance } from '../text/time.js';
@@ -58,7 +57,7 @@ export function positionOrStep({ state, queuePlace, step }: Host): string {
     case HostState.QUEUED:
       return queuePlace > 0 ? `#${queuePlace}` : '';
     case HostState.RUNNING:
-      return enumName(Step, step);
+      return stepName(step);
     default:
       return '';
   }

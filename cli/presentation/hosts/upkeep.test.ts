@@ -7,7 +7,6 @@ import { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/prov
 import { fromNoon, plainView } from '../../../test/support/views.js';
 import { nodeDetails } from '../../ui/views/node.js';
 import { hostDetails } from './details.js';
-import { whyLines } from './why.js';
 
 const response = GetHostResponse.create({
   host: { identity: 'n1', state: HostState.RELEASED },
@@ -40,46 +39,51 @@ const response = GetHostResponse.create({
   },
 });
 
-const facts = `profile       web, revision 0123456789abcdef
+const facts = `profile       web, revision 01234567
 credentials   expired 1 min ago, at 11:59:00
 last seen     30 s ago, at 11:59:30
 last update   failed 10 min ago, at 11:50:00, ACTIVATION_FAILED, requested by ops
 last renewal  confirmed 1 h ago, at 11:00:00`;
 
-test('why leads with the verdict and the findings, and escapes their details', () => {
-  expect(whyLines(response, plainView).join('\n')).toBe(`n1 is failing.
-CREDENTIALS_EXPIRED, since 11:59:00: it has expired credentials.
-  What to do: Check the agent.
-UPDATE_FAILED: it had an update fail.
-  hook failed
-  \\u{1b}[2Jbad port
-  What to do: Fix it.
-
-n1 has been confirmed since 10:00:00.
-Node key: SHA256:abc.
-
-${facts}`);
+test('lists every finding with its code, and escapes its details', () => {
+  expect(hostDetails(response, plainView).join('\n')).toContain(`
+health        failing
+findings      CREDENTIALS_EXPIRED, since 11:59:00: it has expired credentials.
+                What to do: Check the agent.
+              UPDATE_FAILED: it had an update fail.
+                hook failed
+                \\u{1b}[2Jbad port
+                What to do: Fix it.
+`);
 });
 
 test('host and the dashboard show the same facts', () => {
   expect(hostDetails(response, plainView).join('\n')).toContain(facts);
   const page = nodeDetails({ response, record: response.record, events: [], delivery: undefined }, plainView);
-  expect(page).toMatchObject({
+  expect(page.explanation).toMatchObject({
     verdict: 'n1 is failing.',
-    findings: [{ advice: 'What to do: Check the agent.' }, { advice: 'What to do: Fix it.' }],
+    nextSteps: ['What to do: Check the agent.'],
+    otherProblems: ['Also, it had an update fail.'],
   });
   expect(
-    [page.facts, page.configuration, page.credentials].map((card) => card.map(({ name }) => name)),
-  ).toEqual([['last seen'], ['profile', 'revision', 'last update'], ['expiry', 'last renewal']]);
+    [page.facts, page.configuration, page.credentials, page.states].map((card) =>
+      card.map(({ name }) => name),
+    ),
+  ).toEqual([
+    ['last seen'],
+    ['profile', 'revision'],
+    ['credentials'],
+    ['findings', 'state', 'last update', 'last renewal'],
+  ]);
 });
 
 test('says that nothing renews the credentials of a node that is not enrolled', () => {
-  expect(whyLines({ ...response, binding: undefined }, plainView).join('\n')).toMatch(
+  expect(hostDetails({ ...response, binding: undefined }, plainView).join('\n')).toMatch(
     /nothing renews them, because the node is not enrolled/,
   );
 });
 
-test('shows the condition and each credential below the headline, and escapes their text', () => {
+test('shows the condition and each credential, and escapes their text', () => {
   const credentials = [{ kind: CredentialKind.TLS_CERTIFICATE, expiresAt: fromNoon(60), issuer: 'CA\u001b' }];
   const installation = {
     condition: NodeCondition.MODIFIED,
@@ -91,9 +95,9 @@ test('shows the condition and each credential below the headline, and escapes th
     ...response,
     record: { ...response.record, installation, findings: [] },
   });
-  const text = whyLines(edited, plainView).join('\n');
+  const text = hostDetails(edited, plainView).join('\n');
   expect(text).toMatch(
-    /n1 has been confirmed.*modified locally.*\/a.*TLS certificate: expires in 1 min.*issuer CA/s,
+    /state +confirmed.*modified locally.*\/a.*TLS certificate: expires in 1 min.*issuer CA/s,
   );
   expect(text).not.toContain('\u001b');
 });

@@ -7,6 +7,7 @@ import {
   type UpdateStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import {
   credentialName,
@@ -21,7 +22,7 @@ import type { StyledText } from '../text/style.js';
 import { formatTime } from '../text/time.js';
 import type { View } from '../text/view.js';
 
-/** Returns the fields that `why`, `host` and the dashboard share. */
+/** Returns the fields that `slipway host` and the dashboard share. */
 export function upkeepFields({ record, binding }: GetHostResponse, view: View): Field[] {
   if (record === undefined) return [];
   const { profile, revision = '', credentialExpiresAt: expiresAt } = record;
@@ -34,7 +35,7 @@ export function upkeepFields({ record, binding }: GetHostResponse, view: View): 
     : 'nothing renews them, because the node is not enrolled with a node key';
   const note = record.state === NodeState.CONFIRMED && !(isEnrolled && record.lastSeenAt) ? caveat : '';
   return [
-    ['profile', profile ? printable(`${profile}, revision ${revision}`) : ''],
+    ['profile', profile ? printable(`${profile}, revision ${shortRevision(revision)}`) : ''],
     ...conditionFields(record),
     [
       'credentials',

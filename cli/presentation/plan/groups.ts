@@ -61,12 +61,17 @@ export function planFindings(nodes: readonly NodePlan[]): PlanFinding[] {
  *
  * @param failedElsewhere nodes outside the plan whose update of one of its profiles has failed, or has no result yet
  */
-export function planWarning(nodes: readonly NodePlan[], failedElsewhere: readonly string[]): string {
+export function planWarning(
+  nodes: readonly NodePlan[],
+  failedElsewhere: readonly string[],
+  isPublishing = false,
+): string {
+  const withApply = isPublishing ? ' with "slipway apply"' : '';
   const names = (test: (node: NodePlan) => boolean) => nodes.filter(test).map(({ identity }) => identity);
   const list = (identities: readonly string[]) => examples(identities, identities.length);
   const repeated = names(({ repeatsFailure }) => repeatsFailure);
   if (repeated.length > 0)
-    return `This change has already failed on ${list(repeated)}. Fix or revert it, and plan again. If the fault was in those nodes, repair them and update each by its name.`;
+    return `This change has already failed on ${list(repeated)}. Fix or revert it${withApply}, and plan again. If the fault was in those nodes, repair them and update each by its name.`;
   if (failedElsewhere.length > 0)
     return `An update of the same profile has failed, or has no result yet, on ${list(failedElsewhere)}. See "slipway why ${printable(failedElsewhere[0] ?? '')}" before you go on.`;
   const unconfirmed = names(({ reason }) => reason === 'UPDATE_UNCONFIRMED');
@@ -74,7 +79,8 @@ export function planWarning(nodes: readonly NodePlan[], failedElsewhere: readonl
     return `An update has no result yet on ${list(unconfirmed)}. Wait for it and plan again, because a change can cut a node off.`;
   const failing = names(({ selected, result }) => selected === true && failingResults.includes(result));
   if (failing.length === 0) return '';
-  return `The update would fail on ${list(failing)}, which stops a rollout. Correct that first, or leave the nodes out with --exclude.`;
+  const editNote = isPublishing ? ' An edit of the profiles needs "slipway apply".' : '';
+  return `The update would fail on ${list(failing)}, which stops a rollout. Correct that first, or leave the nodes out with --exclude.${editNote}`;
 }
 
 const failingResults: readonly PlanResult[] = [PlanResult.FAILED, PlanResult.DEFERRED];
@@ -113,8 +119,10 @@ export function movesToHelperWithoutDryRun({ result, profile, previousProfile }:
 export function effectNotes(node: NodePlan): string[] {
   const { effects, profile, previousProfile } = node;
   const source = (name: string) => (name === '' ? 'the helper' : `profile ${printable(name)}`);
-  const notes =
-    previousProfile === undefined ? [] : [`Moves from ${source(previousProfile)} to ${source(profile)}.`];
+  // A site without a helper defers a node that matches no profile.
+  const isUnmatched = profile === '' && node.result === PlanResult.DEFERRED;
+  const target = isUnmatched ? 'no profile' : source(profile);
+  const notes = previousProfile === undefined ? [] : [`Moves from ${source(previousProfile)} to ${target}.`];
   if (movesToHelperWithoutDryRun(node))
     notes.push('Every file, certificate and key that the helper does not return is removed.');
   if (effects === undefined) return notes;

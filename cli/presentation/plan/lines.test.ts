@@ -221,3 +221,30 @@ test('gives no verdict or advice while the edited profiles are invalid, also in 
     groups: [],
   });
 });
+
+test('spells the revision in its short form', () => {
+  const plan = PlanNodesResponse.create({
+    nodes: [{ result: UNCHANGED }],
+    revision: '6dec1abe69b46091-9f031498',
+  });
+  expect(planLines(plan, { full: false, selection: [] }, plainView)).toContain(
+    'Planned 1 node at revision 6dec1abe: 1 unchanged.',
+  );
+});
+
+test.each([
+  { result: CHANGED, repeatsFailure: true },
+  { result: FAILED, selected: true },
+])('advises apply for %j only if the site publishes', (node) => {
+  const plan = PlanNodesResponse.create({ nodes: [node], updatesEnabled: true });
+  const advice = (isPublishing: boolean) =>
+    planLines(plan, { full: false, selection: [], isPublishing }, plainView).at(-1);
+  expect(advice(true)).toContain('"slipway apply"');
+  expect(advice(false)).not.toContain('slipway apply');
+});
+
+test('names no helper for a node that loses its profile and is deferred', () => {
+  expect(render([{ result: PlanResult.DEFERRED, previousProfile: 'web' }])).toContain(
+    'Moves from profile web to no profile.',
+  );
+});

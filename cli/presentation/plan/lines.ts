@@ -6,6 +6,7 @@ import {
   PlanResult,
 } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { pausedAdvice } from '../../../shared/grpc/obstacle.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
@@ -39,6 +40,7 @@ export interface PlanLayout {
   /** Nodes outside the plan whose update of one of its profiles has failed. */
   readonly failedElsewhere?: readonly string[];
   readonly isPaused?: boolean | undefined;
+  readonly isPublishing?: boolean;
 }
 
 /** The lengths of shortened lists. */
@@ -106,7 +108,7 @@ export function changeLines(plan: PlanNodesResponse, isFull: boolean, view: View
     const { length } = withResult(result);
     return length > 0 ? [`${length} ${title}`] : [];
   });
-  const revision = plan.revision && ` at revision ${printable(plan.revision)}`;
+  const revision = plan.revision && ` at revision ${printable(shortRevision(plan.revision))}`;
   const summary = `Planned ${count(plan.nodes.length, 'node')}${revision}: ${totals.join(', ')}.`;
   return [...body, ...findings, summary];
 }
@@ -122,7 +124,7 @@ function invalidProfilesLines(problem: string, view: View): string[] {
 
 function nextStep(
   { nodes, updatesEnabled }: PlanNodesResponse,
-  { selection, failedElsewhere = [] }: PlanLayout,
+  { selection, failedElsewhere = [], isPublishing }: PlanLayout,
 ): string {
   const has = (section: Section) => nodes.some((node) => sectionOf(node) === section);
   const hasChanges = has(PlanResult.CHANGED);
@@ -137,7 +139,7 @@ function nextStep(
   const unseen = nodes.filter(movesToHelperWithoutDryRun).length;
   if (unseen > 0)
     return `${count(unseen, 'node')} can lose all files and certificates. Check the helper's reply with "slipway helper test ID" before you update.`;
-  const warning = planWarning(nodes, failedElsewhere);
+  const warning = planWarning(nodes, failedElsewhere, isPublishing);
   if (warning !== '') return warning;
 
   const words = selection.map((word) => printable(/^[\w.,:=/@-]+$/.test(word) ? word : quoteWord(word)));

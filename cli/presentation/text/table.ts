@@ -2,7 +2,7 @@
 
 import { colourise, plainText, type StyledText, withText } from './style.js';
 import type { View } from './view.js';
-import { truncate } from './wrap.js';
+import { truncate, wrap } from './wrap.js';
 
 export interface Column {
   readonly title: string;
@@ -10,6 +10,8 @@ export interface Column {
   readonly noTruncate?: true;
   /** The column is dropped if too little of it would fit to be useful. */
   readonly optional?: true;
+  /** For a last column of sentences: it fills the rest of the line, and handles longer text in this way. */
+  readonly overflow?: 'wrap' | 'truncate';
 }
 
 const gap = 2;
@@ -19,8 +21,12 @@ const minWidth = 8;
 /** An optional column is dropped instead of being truncated below this width. */
 const minOptionalWidth = 16;
 
+/** Other columns give way until the sentences have the preferred width. */
+const sentenceWidth = { preferred: 40, min: 20 };
+
 /**
- * Returns the header line and one line per row. Columns that are empty in every row are omitted.
+ * Returns the header line and one string per row, with line breaks if it wraps. Columns that are empty in every row
+ * are omitted.
  *
  * @param rows cells in column order
  */
@@ -44,7 +50,7 @@ function fitted(columns: readonly Column[], natural: readonly number[], maxWidth
   const widths = [...natural];
   const shown = widths.filter((width) => width > 0);
   let excess = shown.reduce((sum, width) => sum + width, 0) + gap * (shown.length - 1) - maxWidth;
-  for (const [index, { title, noTruncate, optional }] of [...columns.entries()].reverse()) {
+  for (const [index, { title, noTruncate, optional, overflow }] of [...columns.entries()].reverse()) {
     const width = widths[index] ?? 0;
     if (excess <= 0 || noTruncate === true || width === 0) continue;
     if (optional === true && width - excess < Math.min(width, minOptionalWidth)) {
@@ -52,7 +58,7 @@ function fitted(columns: readonly Column[], natural: readonly number[], maxWidth
       excess -= width + gap;
       continue;
     }
-    const min = Math.min(width, Math.max(minWidth, title.length));
+    const min = Math.min(width, overflow ? sentenceWidth.preferred : Math.max(minWidth, title.length));
     widths[index] = Math.max(width - excess, min);
     excess -= width - widths[index];
   }
@@ -65,14 +71,28 @@ function line(
   widths: readonly number[],
   view: View,
 ): string {
-  const cells = columns.flatMap(({ alignRight }, index) => {
+  const cells = columns.flatMap(({ alignRight, overflow }, index) => {
     const width = widths[index] ?? 0;
     if (width === 0) return [];
     const cell = row[index] ?? '';
+    if (overflow) return [fillLine(cell, widths.slice(0, index), overflow, view)];
     const text = truncate(plainText(cell), width);
     const padding = ' '.repeat(width - text.length);
     const painted = colourise(withText(cell, text), view);
     return [alignRight === true ? padding + painted : painted + padding];
   });
   return cells.join(' '.repeat(gap)).trimEnd();
+}
+
+/** @param before the widths of the columns to the left */
+function fillLine(
+  cell: StyledText,
+  before: readonly number[],
+  overflow: Column['overflow'],
+  view: View,
+): string {
+  const margin = before.filter((width) => width > 0).reduce((sum, width) => sum + width + gap, 0);
+  const width = Math.max((view.columns ?? Number.POSITIVE_INFINITY) - margin, sentenceWidth.min);
+  const lines = overflow === 'wrap' ? wrap(plainText(cell), width) : [truncate(plainText(cell), width)];
+  return colourise(withText(cell, lines.join(`\n${' '.repeat(margin)}`)), view);
 }

@@ -1,6 +1,11 @@
 import { expect, test, vi } from 'vitest';
 import { sleep } from '../../../shared/async/clock.js';
-import { type NodeFilter, NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  ListNodeRecordsResponse,
+  type NodeFilter,
+  NodeRecord,
+  NodeState,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { NodePlan, PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { RolloutOperation } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
@@ -35,6 +40,7 @@ function setUp() {
       appliedFilters: ['findings'],
       nextPageToken: '',
     }),
+    getFleetHealth: async () => ({}),
     listPendingMachines: async () => ({
       machines: [{ refusal: { identity: 'db', nodeKey: key('a') }, boundKey: key('c') }],
     }),
@@ -44,10 +50,10 @@ function setUp() {
   const [api, clock] = [calls as unknown as ProvisionerApi, new FakeClock()];
   const plans = new Plans(api, clock);
   const planId = async () => Object(await plans.read(new URLSearchParams(), plainView)).id;
-  const selections = new Selections(api);
+  const selections = new Selections(api, clock);
   const act = (body: object) => perform({ api, plans, selections }, body);
   const selectAll = (query = '') => selections.save(new URLSearchParams(query));
-  return { ...calls, site, records, clock, plans, planId, selectAll, act };
+  return { ...calls, api, site, records, clock, plans, planId, selectAll, act };
 }
 
 test('applies a plan once, to the nodes that the provisioner selects, at its revision', async () => {
@@ -169,4 +175,15 @@ test('approves the other machines if one is refused, and says so', async () => {
   await expect(act({ action: 'approve', machines })).rejects.toThrow(
     'only 2 of 3 were approved. a: it is contested',
   );
+});
+
+test('neither selects nor plans with an incomplete assessment', async () => {
+  const { api, clock, planNodes, plans, planId, selectAll } = setUp();
+  vi.spyOn(api, 'listNodeRecords').mockResolvedValueOnce(ListNodeRecordsResponse.create({ unassessed: 1 }));
+  planNodes.mockResolvedValueOnce(PlanNodesResponse.create({ unassessed: 1 }));
+  const selection = selectAll();
+  const id = planId();
+  await clock.advance(600);
+  expect(await selection).toMatchObject({ count: 3 });
+  expect((await plans.get(await id)).nodes).toHaveLength(5);
 });

@@ -55,7 +55,6 @@ export async function streamLive(response: ServerResponse, options: LiveStreamOp
     if (unsent.length > 0) sendEvents(unsent.splice(0), false);
   };
   send({ kind: 'eventTypes', types: eventTypes });
-  update();
   poller.subscribe(() => response.writableNeedDrain || update(), signal);
 
   while (query.has('events') && !signal.aborted) {

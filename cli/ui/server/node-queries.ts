@@ -9,6 +9,7 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { extra } from '../../connection/extra.js';
 import { checkFilter } from '../../connection/names.js';
 import { checked } from '../../connection/records.js';
+import { assessmentNotes } from '../../presentation/describe/assessment.js';
 import { sentence } from '../../presentation/text/sentence.js';
 import type { View } from '../../presentation/text/view.js';
 import type { Identities, NodeDetails, NodePage } from '../protocol.js';
@@ -36,7 +37,7 @@ export async function readNodes(api: ProvisionerApi, query: URLSearchParams, vie
     next: page.nextPageToken,
     total: checked(filter, totals).total,
     note: warnings
-      .concat(unsorted ?? [])
+      .concat(unsorted ?? [], assessmentNotes(page))
       .map((text) => sentence(capitalise(text)))
       .join(' '),
   };

@@ -3,12 +3,15 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { LRUCache } from 'lru-cache';
+import { whenAssessed } from '../../../client/assessment.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
+import { assessmentWait } from '../../connection/assessment.js';
 import { checkFilter } from '../../connection/names.js';
 import { failedElsewhere, fetchPlan, type Plan, type PlanApi } from '../../connection/plan.js';
 import { type FilterOptions, filterOf } from '../../options/node-filter.js';
 import type { View } from '../../presentation/text/view.js';
 import type { PlanView } from '../protocol.js';
+import type { ProvisionerApi } from '../provisioner-api.js';
 import { planView, type ReviewedPlan } from '../views/plan.js';
 import { HttpError } from './http.js';
 import { filterOptions } from './query-parameters.js';
@@ -28,11 +31,11 @@ const maxAgeMs = 3_600_000;
 const responseWaitMs = 1000;
 
 export class Plans {
-  readonly #api: PlanApi;
+  readonly #api: ProvisionerApi;
   readonly #clock: Clock;
   readonly #jobs = new LRUCache<string, Job>({ max: maxPlans, dispose: ({ stop }) => stop.abort() });
 
-  constructor(api: PlanApi, clock: Clock) {
+  constructor(api: ProvisionerApi, clock: Clock) {
     this.#api = api;
     this.#clock = clock;
   }
@@ -76,9 +79,13 @@ export class Plans {
   #start(filter: FilterOptions): Job {
     const stop = new AbortController();
     const progress = { planned: 0 };
-    const planNodes: PlanApi['planNodes'] = async (request) => {
+    const throwIfReplaced = () => {
       if (stop.signal.aborted) throw new HttpError(409, 'newer plans have replaced this one; plan again');
-      const page = await this.#api.planNodes(request);
+    };
+    const wait = { ...assessmentWait(this.#api.getFleetHealth, this.#clock), report: throwIfReplaced };
+    const planNodes: PlanApi['planNodes'] = async (request) => {
+      throwIfReplaced();
+      const page = await whenAssessed(() => this.#api.planNodes(request), wait);
       progress.planned += page.nodes.length;
       return page;
     };

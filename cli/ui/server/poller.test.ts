@@ -43,6 +43,7 @@ test('polls once a second however many pages are open, less often without any, a
 
 test('keeps the previous totals if only they cannot be read', async () => {
   const { api, poller } = setUp();
+  poller.subscribe(() => {}, new AbortController().signal);
   await poller.poll();
   api.getFleetTotals.mockRejectedValueOnce(new CommandError('no database'));
   await poller.poll();
@@ -76,4 +77,19 @@ test('fills the charts from the event log once the provisioner responds', async 
   expect(poller.history.after(0).map(({ confirmed }) => confirmed)).toEqual([0, 0.2, 0, 0, 0]);
   await poller.poll();
   expect(api.listEvents).toHaveBeenCalledOnce();
+});
+
+test('counts no nodes without a page, and first shows a page a fresh count', async () => {
+  const { api, clock, poller } = setUp();
+  poller.start();
+  await clock.advance(20_000);
+  expect(api.getFleetHealth).not.toHaveBeenCalled();
+  expect(api.getFleetTotals).toHaveBeenCalledOnce();
+  // The page opens during a poll that omits the count.
+  poller.refresh();
+  const shown: unknown[] = [];
+  poller.subscribe(() => shown.push(poller.latest), new AbortController().signal);
+  await clock.advance(10);
+  expect(shown).toMatchObject([{ health: { findings: [] } }]);
+  poller.stop();
 });

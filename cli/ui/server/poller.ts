@@ -51,6 +51,8 @@ export class Poller {
   #lists: Lists = {};
   #listsDueAt = 0;
   #hasHistory = false;
+  /** True until the first page's lists have been read. Those from before it opened can have any age. */
+  #isOpening = false;
 
   constructor(api: PolledApi, clock: Clock, onBug: (error: unknown) => void) {
     this.#api = api;
@@ -63,17 +65,21 @@ export class Poller {
     return this.#latest;
   }
 
-  /** Calls the listener after each poll, until the signal is aborted. */
+  /** Calls the listener after each poll, until the signal is aborted. If `latest` is recent, also calls it at once. */
   subscribe(listener: () => void, signal: AbortSignal): void {
     this.#listeners.add(listener);
     signal.addEventListener('abort', () => this.#listeners.delete(listener), { once: true });
-    if (this.#listeners.size === 1) this.refresh();
+    if (this.#listeners.size === 1) {
+      this.#isOpening = true;
+      this.refresh();
+    }
+    if (!this.#isOpening || this.#latest instanceof CommandError) listener();
   }
 
   start(): void {
     if (this.#stopped) return;
     const intervalMs = this.#listeners.size > 0 ? watchedIntervalMs : idleIntervalMs;
-    this.#timer = this.#clock.setTimer(intervalMs, () => this.refresh());
+    this.#timer = this.#clock.setTimer(this.#isOpening ? 0 : intervalMs, () => this.refresh());
   }
 
   stop(): void {
@@ -112,7 +118,7 @@ export class Poller {
         status.refusals && (await this.#api.listRefusals({ identity: '', limit: fetchedRefusals }));
       const now = this.#clock.now();
       const before = this.#latest instanceof CommandError ? totals : this.#latest.totals;
-      if (totals.total > before.total) this.#growingUntil = now + growthWindowMs;
+      if (totals.total > before.total && !this.#isOpening) this.#growingUntil = now + growthWindowMs;
       this.history.add(now, status);
       this.#latest = {
         status,
@@ -130,11 +136,14 @@ export class Poller {
       this.#listsDueAt = 0;
       this.#latest = error;
     }
-    for (const listener of this.#listeners) listener();
+    if (areListsDue || this.#latest instanceof CommandError) this.#isOpening = false;
+    if (!this.#isOpening) for (const listener of this.#listeners) listener();
     return this.#latest instanceof CommandError ? this.#latest : undefined;
   }
 
   #areListsDue(): boolean {
+    if (this.#isOpening) return true;
+    if (this.#listeners.size === 0) return false;
     const isLarge = !(this.#latest instanceof CommandError) && this.#latest.totals.total > maxSmallFleet;
     return !isLarge || this.#clock.monotonic() >= this.#listsDueAt;
   }

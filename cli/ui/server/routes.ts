@@ -39,7 +39,9 @@ export type ApiRouter = (
 
 export function createApiRouter(context: ApiContext): ApiRouter {
   const { api, poller, clock, allowActions } = context;
-  const [plans, rollouts, selections] = [new Plans(api, clock), new RolloutReader(api), new Selections(api)];
+  const plans = new Plans(api, clock);
+  const rollouts = new RolloutReader(api);
+  const selections = new Selections(api, clock);
   const queries = new Map<string, (query: URLSearchParams, view: View) => unknown>([
     ['api/nodes', (query, view) => readNodes(api, query, view)],
     ['api/selection', (query) => selections.save(query)],

@@ -3,8 +3,11 @@
 import { randomUUID } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
+import { type AssessmentWait, whenAssessed } from '../../../client/assessment.js';
 import { pageSize, pagesOf } from '../../../client/pages.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { NodeFilter, type NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { assessmentWait } from '../../connection/assessment.js';
 import { checked } from '../../connection/records.js';
 import { type ExportRequest, maxNamedNodes, type SavedSelection, type Selection } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
@@ -27,10 +30,12 @@ const maxSaved = 16;
 /** Fixes the names of "select all", so that an action leaves out the nodes that start to match later. */
 export class Selections {
   readonly #api: ProvisionerApi;
+  readonly #wait: AssessmentWait;
   readonly #saved = new LRUCache<string, readonly string[]>({ max: maxSaved });
 
-  constructor(api: ProvisionerApi) {
+  constructor(api: ProvisionerApi, clock: Clock) {
     this.#api = api;
+    this.#wait = assessmentWait(api.getFleetHealth, clock);
   }
 
   async save(query: URLSearchParams): Promise<SavedSelection> {
@@ -51,7 +56,8 @@ export class Selections {
   /** Yields the current records of the nodes. */
   async *pages(request: ExportRequest): AsyncGenerator<readonly NodeRecord[]> {
     for (const filter of this.#filters(request)) {
-      const fetch = (pageToken: string) => this.#api.listNodeRecords({ filter, pageSize, pageToken });
+      const fetch = (pageToken: string) =>
+        whenAssessed(() => this.#api.listNodeRecords({ filter, pageSize, pageToken }), this.#wait);
       for await (const page of pagesOf(fetch)) yield checked(filter, page).records;
     }
   }

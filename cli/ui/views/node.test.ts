@@ -17,8 +17,9 @@ function details(state: NodeState, events: Event[] = []) {
 }
 
 test('shows the hold only if the node is not confirmed', () => {
-  expect(details(NodeState.CONFIRMED)).toMatchObject({ summary: '', waits: [] });
-  expect(details(NodeState.FAILED).waits).toHaveLength(1);
+  const namesIn = (state: NodeState) => details(state).states.map(({ name }) => name);
+  expect(namesIn(NodeState.CONFIRMED)).not.toContain('waiting for');
+  expect(namesIn(NodeState.FAILED)).toContain('waiting for');
 });
 
 test('lists updates and renewals among the runs, newest first', () => {

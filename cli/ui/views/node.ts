@@ -5,25 +5,16 @@ import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisio
 import { type Binding, BindingState } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type { GetDeliveryResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
 import { type GetHostResponse, Host } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { displayAddress, routeOf } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
 import { isOperatorAction } from '../../connection/audit.js';
-import { verdictOf } from '../../presentation/describe/findings.js';
-import { describeHostRefusals } from '../../presentation/fleet/refusals.js';
-import { describeActivationFailure } from '../../presentation/hosts/activation-failure.js';
-import { headline, headlineRunOf } from '../../presentation/hosts/headline.js';
+import { stateFields } from '../../presentation/hosts/details.js';
 import { upkeepFields } from '../../presentation/hosts/upkeep.js';
-import {
-  describeHostFindings,
-  describeState,
-  describeWaits,
-  openWaits,
-} from '../../presentation/hosts/why.js';
+import { explainNode } from '../../presentation/hosts/why.js';
 import type { Extra } from '../../presentation/status/extras.js';
 import type { Field } from '../../presentation/text/fields.js';
-import { sentence } from '../../presentation/text/sentence.js';
-import type { StyledText } from '../../presentation/text/style.js';
+import { plainText } from '../../presentation/text/style.js';
 import { formatTime } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { NodeAction, NodeDetails } from '../protocol.js';
@@ -33,7 +24,7 @@ import { healthNameOf } from './health.js';
 import { bindingFields } from './identities.js';
 import { labelsOf, stateNameOf } from './nodes.js';
 import { runTimeline, updateTimelines } from './timeline.js';
-import { factsOf, toned } from './tones.js';
+import { factsOf } from './tones.js';
 
 export interface NodeSources {
   readonly response: GetHostResponse;
@@ -48,38 +39,28 @@ const maxActivity = 20;
 export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
   const { response, record, events, delivery } = sources;
   const { host = Host.create(), runs, binding } = response;
-  const isConfirmed = record?.state === NodeState.CONFIRMED;
-  const waits = openWaits({ ...response, record });
   const upkeep = upkeepFields({ ...response, record }, view);
   const upkeepNamed = (...names: string[]) => upkeep.filter(([name]) => names.includes(name));
   const { credentials, ...delivered } = deliveryDetails(delivery);
-  const explained = describeWaits(waits, headlineRunOf(response), record?.findings ?? [], view);
+  const explanation = explainNode({ ...response, record }, view);
   return {
     identity: printable(host.identity),
     state: record === undefined ? null : stateNameOf(record.state),
     health: healthNameOf(record),
-    verdict: record === undefined ? '' : verdictOf(record),
-    findings: describeHostFindings(response, view).map(({ heading, style, details, advice }) => ({
-      heading: toned({ text: heading, style }),
-      details,
-      advice,
-    })),
-    headline: sentence(headline(response, view)),
-    summary: isConfirmed && waits.length === 0 ? '' : describeState(host, waits, view),
-    activationFailure: describeActivationFailure(runs, view) ?? null,
-    waits: [...describeHostRefusals(response, view), ...explained],
+    explanation:
+      explanation === undefined ? null : { ...explanation, verdict: plainText(explanation.verdict) },
+    states: factsOf([
+      ...stateFields({ ...response, record }, view),
+      ...upkeepNamed('condition', 'last update', 'last renewal'),
+    ]),
     facts: factsOf(fieldsOf(host, record, upkeepNamed('last seen'), view)),
     key: factsOf(bindingFields(binding, view)),
     configuration: factsOf([
       ['profile', printable(record?.profile ?? '')],
-      ['revision', printable(record?.revision ?? '')],
-      ...upkeepNamed('condition', 'modified', 'installed', 'delivered', 'last update'),
+      ['revision', printable(shortRevision(record?.revision ?? ''))],
+      ...upkeepNamed('modified', 'installed', 'delivered'),
     ]),
-    credentials: factsOf([
-      ...credentials,
-      ...upkeepNamed('credentials').map(([, lines]): Field => ['expiry', [lines].flat().map(withoutVerb)]),
-      ...upkeepNamed('last renewal'),
-    ]),
+    credentials: factsOf([...credentials, ...upkeepNamed('credentials')]),
     ...delivered,
     activity: events
       .filter(isOperatorAction)
@@ -97,22 +78,14 @@ export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
   };
 }
 
-/** The field's name replaces the verb of "expire in 3 d". */
-function withoutVerb(line: StyledText): StyledText {
-  return typeof line === 'string' ? line : { ...line, text: line.text.replace(/^expire /, '') };
-}
-
 function fieldsOf(host: Host, record: NodeRecord | undefined, upkeep: Field[], view: View): Field[] {
   const address = record?.address || host.address;
-  const failures = record?.consecutiveFailures ?? host.failuresInARow;
   const returned = formatTime(record?.unexpectedReturnAt, view);
   return [
     ['address', printable(displayAddress(address))],
     ['route', address === '' ? '' : routeOf(address)],
     ['owner', printable(host.owner ?? '')],
     ['version', printable(record?.version || host.version)],
-    ['failed', { text: failures === 0 ? '' : `${count(failures, 'run')} in a row`, style: 'bad' }],
-    ['next retry', formatTime(record?.nextRetryAt, view)],
     ['confirmed', formatTime(record?.confirmedAt, view)],
     ['returned', { text: returned && `to provisioning mode without a request, ${returned}`, style: 'bad' }],
     ...upkeep,

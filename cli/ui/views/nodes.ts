@@ -1,31 +1,25 @@
 // Formats node records as rows of the nodes page.
 
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { displayAddress, isCallHome } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { causeOf } from '../../presentation/describe/findings.js';
-import { updateResult } from '../../presentation/describe/installation.js';
-import { describeRunResult } from '../../presentation/describe/outcomes.js';
+import { causeOf, healthOf, summaryOf } from '../../presentation/describe/findings.js';
+import { describeRunMessage, describeRunResult } from '../../presentation/describe/outcomes.js';
 import { enumName } from '../../presentation/text/enum-name.js';
 import { formatRoughSpan } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { NodeRow, StateName, TonedText } from '../protocol.js';
 import { healthNameOf } from './health.js';
-import { ago, capitalise, labelOf, severityTone } from './tones.js';
+import { ago, capitalise, labelOf } from './tones.js';
 
 export function nodeRow(record: NodeRecord, view: View): NodeRow {
-  const { identity, state, stateSince, address, version, profile = '', findings } = record;
-  const severities = new Map(findings.map(({ code, severity }) => [code, severity]));
+  const { identity, state, stateSince, address, version, profile = '' } = record;
   return {
     identity: printable(identity),
     state: stateNameOf(state),
     health: healthNameOf(record),
-    findings: [...severities].map(([code, severity]) => ({
-      text: printable(code),
-      tone: severityTone(severity),
-    })),
-    detail: findings[0] === undefined ? lastResult(record) : capitalise(causeOf(findings[0])),
+    detail: detailOf(record),
     returnedUnrequested: record.unexpectedReturnAt !== undefined,
     profile: printable(profile),
     changed: ago(stateSince, view),
@@ -37,19 +31,18 @@ export function nodeRow(record: NodeRecord, view: View): NodeRow {
   };
 }
 
-/** A failed update is shown only as a finding, which ends with a fix or a revert. */
-function lastResult({ state, lastOutcome, reason, message, update, renewal }: NodeRecord): string {
-  const isRenewal = (renewal?.since ?? 0) > (update?.since ?? 0);
-  const attempt = isRenewal ? renewal : update;
-  if (state === NodeState.CONFIRMED && attempt !== undefined && attempt.state !== UpdateState.FAILED)
-    return `${isRenewal ? 'Renewal' : 'Update'} ${updateResult(attempt)}`;
+function detailOf(record: NodeRecord): string {
+  const { findings, lastOutcome, reason, message } = record;
+  if (findings[0] !== undefined) return capitalise(causeOf(findings[0]));
+  if (healthOf(record) !== undefined) return capitalise(summaryOf(record));
   if (lastOutcome === Outcome.UNSPECIFIED && reason === '') return '';
   return runResult({ outcome: lastOutcome, reason, message });
 }
 
 /** Omits an outcome that only repeats the badge beside it. */
 export function runResult(run: Parameters<typeof describeRunResult>[0]): string {
-  return capitalise(describeRunResult(run).replace(/^deferred: /, ''));
+  const message = run.outcome === Outcome.DEFERRED ? describeRunMessage(run) : '';
+  return capitalise(message || describeRunResult(run));
 }
 
 function expiryOf({ credentialExpiresAt: at }: NodeRecord, view: View): TonedText {

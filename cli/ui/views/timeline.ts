@@ -6,9 +6,9 @@ import type { Run } from '../../../shared/gen/slipway/provisioner/v1/provisioner
 import { fromDuration } from '../../../shared/grpc/time.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { styledRunStatus } from '../../presentation/describe/outcomes.js';
+import { stepName } from '../../presentation/describe/states.js';
 import { describeEvent } from '../../presentation/events/details.js';
-import { describeConfirmation, describeResult } from '../../presentation/hosts/run-history.js';
-import { enumName } from '../../presentation/text/enum-name.js';
+import { runNotes } from '../../presentation/hosts/runs.js';
 import { sentence } from '../../presentation/text/sentence.js';
 import { formatSpan, formatTime, formatWireDuration } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
@@ -43,7 +43,7 @@ export function runTimeline(run: Run, events: readonly Event[], view: View): Run
   const length = Math.max(end - start, 1);
   const steps = spans.map(
     ({ step, tone, attempts, errors, ...span }): TimelineStep => ({
-      name: enumName(Step, step).toLowerCase().replaceAll('_', '-'),
+      name: stepName(step).toLowerCase().replaceAll('_', '-'),
       tone,
       offset: (span.start - start) / length,
       width: (span.end - span.start) / length,
@@ -52,13 +52,12 @@ export function runTimeline(run: Run, events: readonly Event[], view: View): Run
       errors,
     }),
   );
-  const notes = [describeResult(run), describeConfirmation(run, view)];
   return {
     id: printable(run.runId),
     status: toned(styledRunStatus(run)),
     started: formatTime(run.startedAt, view),
     duration: formatWireDuration(run.duration),
-    notes: notes.filter((note) => note !== '').map((note) => sentence(capitalise(note))),
+    notes: runNotes(run, view).map((note) => sentence(capitalise(note))),
     steps,
   };
 }

@@ -2,9 +2,10 @@
 
 import { renewalDelayMs } from '../../../shared/agent/state/credential-times.js';
 import type { NodeKey } from '../../../shared/agent/state/node-key.js';
-import type { ActivationFailure, NodeState, PendingUpdate } from '../../../shared/agent/state/node-state.js';
+import type { NodeState, PendingUpdate } from '../../../shared/agent/state/node-state.js';
 import { acceptedUpdate } from '../../../shared/agent/state/update.js';
 import { formatDuration } from '../../../shared/config/durations.js';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 

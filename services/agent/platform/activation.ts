@@ -16,7 +16,14 @@ import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/
 import { clip } from '../../../shared/text.js';
 import { Deactivation, type DeactivationOptions } from './deactivation.js';
 import { removeDeliveredCredentials, withInstalled } from './delivered-credentials.js';
-import { describeFailure, halve, maxMessageBytes, maxSummaryBytes } from './failure-text.js';
+import {
+  describeFailure,
+  type Failure,
+  failureOf,
+  halve,
+  maxMessageBytes,
+  maxSummaryBytes,
+} from './failure-text.js';
 import {
   backupDirectory,
   discardDisplaced,
@@ -188,15 +195,15 @@ export class Activation {
     const changed = () =>
       services.next(this.#journal).filter(({ name }) => this.#journal.transaction?.services?.includes(name));
     const failure =
-      (resumed ? undefined : await this.#managedSteps?.prepare(managed)) ??
-      (isInstalled ? undefined : this.#install(configuration)) ??
-      (await this.#runner.activate(node, changed(), runId)) ??
-      (await this.#deactivation.stopDropped()) ??
-      (await awaitReconnect(update?.reconnectTimeoutMs, managed, this.#options)) ??
-      (await this.#managedSteps?.verify(managed));
+      failureOf(resumed ? undefined : await this.#managedSteps?.prepare(managed), 'AGENT_UPGRADE_FAILED') ??
+      failureOf(isInstalled ? undefined : this.#install(configuration)) ??
+      failureOf(await this.#runner.activate(node, changed(), runId)) ??
+      failureOf(await this.#deactivation.stopDropped()) ??
+      failureOf(await awaitReconnect(update?.reconnectTimeoutMs, managed, this.#options), 'CUT_OFF') ??
+      failureOf(await this.#managedSteps?.verify(managed));
     const { transaction } = this.#journal;
     if (transaction === undefined) {
-      await this.#recordFailure(configuration, failure ?? '');
+      await this.#recordFailure(configuration, failure ?? { message: '' });
     } else if (failure === undefined) {
       await this.#store.save((state) =>
         kind ? promoteUpdate(state, clock.now()) : completeStart(state, false, clock.now()),
@@ -204,13 +211,14 @@ export class Activation {
       this.#commit(transaction);
       log.info({ event: 'activation_succeeded', run_id: runId }, 'activation succeeded');
     } else {
+      const failed = { ...transaction, failure: failure.message, failure_cause: failure.cause };
       this.#progress.remove();
       try {
-        this.#save({ ...transaction, failure });
+        this.#save(failed);
       } catch {
         // The rollback must also run on a full disk. The journal only preserves the message across a crash.
       }
-      await this.#rollBack({ ...transaction, failure });
+      await this.#rollBack(failed);
     }
   }
 
@@ -352,7 +360,8 @@ export class Activation {
         problems.length === 0
           ? ''
           : `${rollbackIncompletePrefix}${clip(problems.join('; '), maxSummaryBytes)}\n`;
-      await this.#recordFailure(configuration, note + failure, problems.length > 0);
+      const described = { message: note + failure, cause: transaction.failure_cause };
+      await this.#recordFailure(configuration, described, problems.length > 0);
     }
     if (phase === 'ACTIVATED') {
       const started = this.#named(transaction.services).filter(({ progress }) => progress.exists);
@@ -452,12 +461,12 @@ export class Activation {
 
   async #recordFailure(
     { runId }: CommittedConfiguration,
-    failure: string,
+    failure: Failure,
     isIncomplete = false,
   ): Promise<void> {
     const { clock, log } = this.#options;
-    const message = clip(failure, maxMessageBytes);
-    const recorded = { runId, message, ...(isIncomplete && { rollbackFailed: true }) };
+    const message = clip(failure.message, maxMessageBytes);
+    const recorded = { ...failure, runId, message, ...(isIncomplete && { rollbackFailed: true }) };
     await this.#store.save((state) => failActivation(state, recorded, clock.now()));
     log.error(
       { event: 'activation_failed', run_id: runId, why: message },

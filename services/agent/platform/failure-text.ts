@@ -1,5 +1,6 @@
 // Describes a hook's failure within the size limit of a report.
 
+import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import { clip } from '../../../shared/text.js';
 import { lastBytes } from './hook-output.js';
 import type { HookName, HookResult, Hooks } from './hooks.js';
@@ -35,4 +36,11 @@ export function describeFailure(
         ];
   const printed = lines.filter((line) => line !== '').join('\n');
   return printed === '' ? summary : `${summary}\n${hooks.withhold(`${summary}\n${printed}`) ?? printed}`;
+}
+
+export type Failure = Pick<ActivationFailure, 'message' | 'cause'>;
+
+/** Returns undefined for a step that has no message, because it succeeded. */
+export function failureOf(message: string | undefined, cause?: Failure['cause']): Failure | undefined {
+  return message === undefined ? undefined : { message, cause };
 }

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { type ManagedServices, storedSettingsSchema } from '../../../shared/agent/state/managed-settings.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { replaceFileSync } from '../../../shared/files/replace-file.js';
+import { activationCauseSchema } from '../../../shared/model/activation-failure.js';
 import { StartError } from '../../../shared/process/start-error.js';
 
 /** A file as it was before Slipway first replaced it. */
@@ -28,6 +29,7 @@ const transactionSchema = z.object({
   phase: z.enum(['PREPARING', 'INSTALLING', 'ACTIVATED']),
   /** Why the activation failed. It may be missing after a failure if the disk was full. */
   failure: z.string().optional(),
+  failure_cause: activationCauseSchema,
   /** The configuration's files in order, then the files to restore and to remove. The index names the backup. */
   changes: z.array(
     z.object({

@@ -300,7 +300,7 @@ export class LinuxPlatform implements Platform {
     if (configuration?.status !== 'INSTALLED') return;
     await store.save((state) => ({
       ...state,
-      activationFailure: { runId: configurationIdOf(configuration), message },
+      activationFailure: { runId: configurationIdOf(configuration), message, cause: 'AGENT_FELL_BACK' },
     }));
   }
 

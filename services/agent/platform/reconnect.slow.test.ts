@@ -113,6 +113,7 @@ test.each<[string, Services, Services, string[]]>([
   const files = node.snapshot();
   await node.update(after);
   expect(await node.failure()).toMatch(new RegExp(`^${cutOffPrefix}.* 1s .*no route$`));
+  expect(await node.failureCause()).toBe('CUT_OFF');
   expect(node.takeHooks()).toEqual(hooks);
   expect(node.isBlocked).toBe(false);
   expect(node.snapshot()).toEqual(files);

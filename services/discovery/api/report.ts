@@ -9,7 +9,10 @@ import {
 } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import type { Installation } from '../../../shared/gen/slipway/node/v1/installation.js';
 import { fromWireInstallation } from '../../../shared/grpc/installation.js';
-import { maxActivationMessageBytes } from '../../../shared/model/activation-failure.js';
+import {
+  activationCauseSchema,
+  maxActivationMessageBytes,
+} from '../../../shared/model/activation-failure.js';
 import { type Identity, parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import { callHomePort, type Route } from '../../../shared/model/route.js';
 import { snakeCase } from '../../../shared/text.js';
@@ -144,6 +147,7 @@ const activationFailureSchema = z.object({
     error: `expected at most ${maxActivationMessageBytes} bytes`,
   }),
   rollbackFailed: z.boolean().optional(),
+  cause: activationCauseSchema,
 });
 
 const optionalRunId = parsedBy(z.string(), 'a UUID or an empty string', (text) =>

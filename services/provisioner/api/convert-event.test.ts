@@ -50,10 +50,13 @@ describe('an encoded event', () => {
       credentialExpiresAt: Date.UTC(2031, 0, 1),
       bootId: event('RUN_STARTED').bootId,
       upgradedFrom: '1.0',
+      cause: 'NO_PROFILE',
       incomplete: 'CONFIGURED',
     }),
     OPERATOR_COMMAND: event('OPERATOR_COMMAND', { unsettled: true, force: true }),
     NODE_CONFIRMED: event('NODE_CONFIRMED', { onItsOwnWord: true }),
+    ACTIVATION_FAILED: event('ACTIVATION_FAILED', { cause: 'AGENT_UPGRADE_FAILED' }),
+    UPDATE_FAILED: event('UPDATE_FAILED', { cause: 'CUT_OFF' }),
     RESUMED: event('RESUMED', { message: 'done' }),
   });
 

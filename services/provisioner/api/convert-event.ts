@@ -118,7 +118,8 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
           message: truncate(message),
           failuresInARow,
           nextAttemptAt,
-          reason: activationReason(message),
+          reason: activationReason(event.cause),
+          cause: event.cause,
         },
       };
     }
@@ -235,6 +236,7 @@ function runFinished(event: Extract<ProvisioningEvent, { type: 'RUN_FINISHED' }>
   return {
     outcome: Outcome[outcome],
     reason,
+    cause: event.cause,
     message: truncate(message),
     duration: toDuration(durationMs),
     nextState: HostState[nextState],

@@ -9,8 +9,12 @@ import {
   WaitCause,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { activationReason } from '../../../shared/model/activation-failure.js';
 import { isCallHome } from '../../../shared/model/route.js';
+import { joinSentences } from '../../../shared/text.js';
+import { colon } from '../diagnosis/format.js';
 import type { StepName } from '../model/event.js';
+import type { Finding } from '../model/finding.js';
 import type { OutcomeKind } from '../model/outcome.js';
 import type { HostSummary, RunDetails } from '../monitoring/status/host-queries.js';
 import type { Wait as DomainWait } from '../monitoring/status/waits/wait.js';
@@ -62,12 +66,20 @@ export function toRun(run: RunDetails): Run {
     confirmationAt: optionalTimestamp(confirmed?.at),
     earlier: run.earlier,
     activationMessage: run.activationMessage,
+    activationReason:
+      run.confirmation === 'ACTIVATION_FAILED' ? activationReason(run.activationCause) : undefined,
+    cause: run.cause,
   };
 }
 
-/** Converts a wait. `until` is its latest end, if known. */
-export function toWait({ cause, until, message }: DomainWait): Wait {
-  return { cause: WaitCause[cause], until: optionalTimestamp(until), message };
+/** @param finding added to the message, which is the only explanation that commands before 0.4.0 show */
+export function toWait({ cause, until, details }: DomainWait, finding?: Finding): Wait {
+  const message = joinSentences(details, finding && describeFinding(finding));
+  return { cause: WaitCause[cause], until: optionalTimestamp(until), message, details };
+}
+
+function describeFinding({ cause, reason, details, advice }: Finding): string {
+  return joinSentences(`The node ${cause}${colon(reason)}${colon(details)}`, `What to do: ${advice}`);
 }
 
 function toStep(step: StepName | undefined): Step {

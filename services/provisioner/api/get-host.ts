@@ -43,7 +43,7 @@ export async function getHost(
   const diagnosis = record && diagnose(record);
   return {
     host: toHost(host),
-    waits: waits.map(toWait),
+    waits: waits.map((wait, index) => toWait(wait, index === 0 ? diagnosis?.findings[0] : undefined)),
     runs: runs.map(toRun),
     record: record && diagnosis && toWireRecord(record, diagnosis, clock.now()),
     ...(binding && { binding }),

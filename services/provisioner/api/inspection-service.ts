@@ -11,7 +11,6 @@ import {
   type ListNodeProblemsRequest,
   type ListNodeProblemsResponse,
   type ListProfileInputsRequest,
-  type ProblemGroup,
   type Delivery as WireDelivery,
 } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
@@ -20,13 +19,12 @@ import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { problemReasons } from '../diagnosis/problems.js';
-import type { SiteWatch } from '../diagnosis/site-watch.js';
 import type { NodeRecords } from '../history/records/node-records.js';
 import { tlsRequestsOf } from '../model/certificate-request.js';
 import type { Delivery } from '../model/delivery.js';
 import { matchRecord } from '../model/delivery-match.js';
 import { installedRun } from '../model/node-record.js';
+import type { HealthCache } from '../selection/health-cache.js';
 import { includesServerToken, pathsOf } from '../updates/deliveries/digests.js';
 import { unpackInput } from '../updates/deliveries/stored-input.js';
 import { identityArgument, pageSizeArgument, parseRequest } from './arguments.js';
@@ -34,8 +32,8 @@ import { listProfileInputs, type ProfileInputSources } from './profile-inputs.js
 import { served } from './rpcs.js';
 
 export interface InspectionServiceOptions extends ProfileInputSources {
-  readonly records: Pick<NodeRecords, 'list' | 'all'>;
-  readonly site: Pick<SiteWatch, 'current'>;
+  readonly records: Pick<NodeRecords, 'list'>;
+  readonly health: Pick<HealthCache, 'current'>;
   readonly log: Logger;
 }
 
@@ -44,16 +42,16 @@ const deliverySchema = z.object({ identity: identityArgument });
 
 /** Creates the inspection service. ListNodeProblems covers the nodes that this process owns. */
 export function inspectionService(options: InspectionServiceOptions): ServedService {
-  const { records, site, log } = options;
+  const { health, log } = options;
   const implementation: InspectionServiceServer = {
     listNodeProblems: unary(log, async (request: ListNodeProblemsRequest) => {
-      const diagnose = await site.current();
-      const groups: ProblemGroup[] = [];
-      for (const record of records.all()) {
-        if (record.state !== 'CONFIRMED') continue;
-        for (const reason of problemReasons(diagnose(record).findings))
-          groups.push({ reason, count: 1, identities: [record.identity] });
-      }
+      const { limit } = parseRequest(problemsSchema, request);
+      const { problems } = await health.current();
+      const groups = problems.map(({ reason, identities }) => ({
+        reason,
+        count: identities.length,
+        identities: identities.slice(0, limit),
+      }));
       return mergeProblems([{ groups, unavailable: [] }], request);
     }),
     getDelivery: unary(log, async (request: GetDeliveryRequest) => {

@@ -18,7 +18,9 @@ import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1
 import { invalidField } from '../../../shared/grpc/errors.js';
 import { countFitting } from '../../../shared/grpc/pages.js';
 import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
-import { adviceFor } from '../diagnosis/remediation.js';
+import { renderAdvice } from '../../../shared/model/advice.js';
+import { findCause } from '../../../shared/model/causes.js';
+import { circumstancesOf } from '../diagnosis/circumstances.js';
 import type { SiteWatch } from '../diagnosis/site-watch.js';
 import type { Diagnosis } from '../model/finding.js';
 import { runningClone } from '../model/node-condition.js';
@@ -30,7 +32,7 @@ import {
   type RecordedUpdate,
 } from '../model/node-record.js';
 import { ownerFiltersOf } from '../model/node-selection.js';
-import type { NodeSelector } from '../selection/selector.js';
+import type { Completeness, NodeSelector } from '../selection/selector.js';
 import { pageSizeArgument, parseRequest } from './arguments.js';
 import { toFleetHealth, toWireFinding } from './convert-findings.js';
 import { toInstallationStatus, toWireClone } from './convert-installation.js';
@@ -43,7 +45,7 @@ export interface RecordSources {
     NodeSelector,
     'list' | 'listSorted' | 'count' | 'summarise' | 'beginSnapshot' | 'staleElsewhere'
   >;
-  readonly site: Pick<SiteWatch, 'current'>;
+  readonly site: Pick<SiteWatch, 'traits' | 'current'>;
   readonly clock: Clock;
 }
 
@@ -63,9 +65,10 @@ export async function listNodeRecords(
   if (request.snapshot && sorted) throw invalidField('snapshot', 'needs the default order');
   const beginsSnapshot = request.snapshot === true && after === undefined;
   const position = beginsSnapshot ? await nodes.beginSnapshot().catch(throwFailure) : undefined;
+  const completeness: Completeness = {};
   const listing = sorted
-    ? nodes.listSorted(filter, order, after, pageSize + 1)
-    : nodes.list(filter, after?.identity ?? '', pageSize + 1);
+    ? nodes.listSorted(filter, order, after, pageSize + 1, completeness)
+    : nodes.list(filter, after?.identity ?? '', pageSize + 1, completeness);
   const found = await listing.catch(throwFailure);
   const diagnose = await site.current(await nodes.staleElsewhere(found));
   const page = found.slice(0, pageSize).map((record) => toWireRecord(record, diagnose(record), clock.now()));
@@ -75,6 +78,7 @@ export async function listNodeRecords(
   );
   const last = records.length < found.length ? found[records.length - 1] : undefined;
   return {
+    ...completeness,
     records,
     nextPageToken: last === undefined ? '' : pageTokenAfter(last, order),
     ...(filter.expiresBy !== undefined && { expiryFiltered: true }),
@@ -86,11 +90,12 @@ export async function listNodeRecords(
 
 /** @throws RpcError */
 export async function getFleetTotals(
-  { nodes }: Pick<RecordSources, 'nodes'>,
+  { nodes, site }: Pick<RecordSources, 'nodes' | 'site'>,
   request: GetFleetTotalsRequest,
 ): Promise<GetFleetTotalsResponse> {
   const { filter } = parseRequest(totalsSchema, request);
-  const counts = await nodes.count(filter).catch(throwFailure);
+  const completeness: Completeness = {};
+  const counts = await nodes.count(filter, completeness).catch(throwFailure);
   const sum = (isIncluded: (entry: (typeof counts)[number]) => boolean) =>
     counts.filter(isIncluded).reduce((total, { count }) => total + count, 0);
   const reasons = [...new Set(counts.map(({ reason }) => reason))]
@@ -99,9 +104,10 @@ export async function getFleetTotals(
     .map((reason) => ({
       reason,
       count: sum((entry) => entry.reason === reason),
-      advice: adviceFor(reason) ?? '',
+      advice: renderAdvice(findCause(reason)?.remedy ?? [], circumstancesOf(site.traits)),
     }));
   return {
+    ...completeness,
     total: sum(() => true),
     states: nodeStates.map((state) => ({
       state: NodeState[state],
@@ -123,6 +129,7 @@ export async function getFleetHealth(
   return {
     ...toFleetHealth(summary),
     unavailable: summary.unavailable,
+    unassessed: summary.unassessed,
     appliedFilters: ownerFiltersOf(filter),
   };
 }

@@ -16,7 +16,7 @@ import type { Deliveries } from '../model/delivery.js';
 import { matchRecord } from '../model/delivery-match.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { ownerFiltersOf } from '../model/node-selection.js';
-import type { NodeSelector } from '../selection/selector.js';
+import type { Completeness, NodeSelector } from '../selection/selector.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 import { unpackInput } from '../updates/deliveries/stored-input.js';
 import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
@@ -48,7 +48,8 @@ export async function listProfileInputs(
   const { filter, pageSize, pageToken } = parseRequest(schema, request);
   const endsAt = sources.clock.monotonic() + maxPageMs;
   try {
-    const found = await sources.nodes.list(filter, pageToken, pageSize + 1);
+    const completeness: Completeness = {};
+    const found = await sources.nodes.list(filter, pageToken, pageSize + 1, completeness);
     const nodes: NodeProfileInput[] = [];
     let bytes = 0;
     for (const record of found.slice(0, pageSize)) {
@@ -61,7 +62,7 @@ export async function listProfileInputs(
     }
     const isLast = nodes.length === found.length;
     const nextPageToken = isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? '');
-    return { nodes, nextPageToken, appliedFilters: ownerFiltersOf(filter) };
+    return { ...completeness, nodes, nextPageToken, appliedFilters: ownerFiltersOf(filter) };
   } catch (cause) {
     throw selectionFailure('read the stored inputs', cause);
   }

@@ -20,6 +20,7 @@ import { type HistoryEvent, type HistoryLoader, historyOf } from '../history/rec
 import type { RecordedEventSource } from '../history/records/node-records.js';
 import type { ProvisioningEvent } from '../model/event.js';
 import type { LogItem } from '../model/log-reader.js';
+import { activationCauseOf, runCauseOf } from '../model/older-causes.js';
 import type { FailureReason } from '../model/outcome.js';
 import { StoreError } from '../store/log-store.js';
 import { RecordError } from '../store/record.js';
@@ -134,16 +135,18 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
       const outcome = nameOf(Outcome, value.outcome);
       const nextState = nameOf(HostState, value.nextState);
       if (outcome === undefined || nextState === undefined || nextState === 'RUNNING') return undefined;
+      const lastStep = nameOf(Step, value.lastStep);
       return {
         type: 'RUN_FINISHED',
         ...run,
         outcome,
         reason: value.reason as FailureReason | '',
+        cause: runCauseOf({ ...value, outcome, lastStep }),
         message: value.message,
         durationMs: msOf(value.duration),
         nextState,
         nextStateMs: msUntil(value.nextStateUntil),
-        lastStep: nameOf(Step, value.lastStep),
+        lastStep,
         unsettled: value.unsettled,
         configurationDigest,
         failuresInRow: value.failuresInARow,
@@ -203,13 +206,23 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
       const credentialExpiresAt = details.value.credentialExpiresAt?.getTime();
       return { type: 'UPDATE_CONFIRMED', ...run, ...details.value, credentialExpiresAt, certificates };
     }
-    case 'updateFailed':
-      return { type: 'UPDATE_FAILED', ...run, ...details.value };
+    case 'updateFailed': {
+      const cause = activationCauseOf(details.value.message, details.value.cause);
+      return { type: 'UPDATE_FAILED', ...run, ...details.value, cause };
+    }
     case 'confirmationMissed':
       return { type: 'CONFIRMATION_MISSED', ...run, timeoutMs: msOf(details.value.timeout) };
     case 'activationFailed': {
       const { message, failuresInARow: failuresInRow, nextAttemptAt } = details.value;
-      return { type: 'ACTIVATION_FAILED', ...run, message, failuresInRow, backoffMs: msUntil(nextAttemptAt) };
+      const cause = activationCauseOf(message, details.value.cause);
+      return {
+        type: 'ACTIVATION_FAILED',
+        ...run,
+        cause,
+        message,
+        failuresInRow,
+        backoffMs: msUntil(nextAttemptAt),
+      };
     }
     case 'provisionLoop': {
       const { times, within, until } = details.value;

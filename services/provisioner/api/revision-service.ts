@@ -13,6 +13,7 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { describeLoadError } from '../configuration/profiles/file-origin.js';
 import { storableText } from '../history/records/storable-text.js';
@@ -71,7 +72,9 @@ export function revisionService(publishing: Publishing | undefined, log: Logger)
     getRevisionFiles: handler(idSchema, async ({ store }, { id }) => {
       const publication = (await store.history()).publications.find((each) => each.id === id);
       if (publication === undefined)
-        throw new RpcError(status.NOT_FOUND, `there is no revision ${id}`, { reason: 'REVISION_NOT_FOUND' });
+        throw new RpcError(status.NOT_FOUND, `there is no revision ${shortRevision(id)}`, {
+          reason: 'REVISION_NOT_FOUND',
+        });
       const { profilesFile, files } = await store.read(publication);
       return { files: RevisionFiles.create({ profilesFile, files: [...files] }) };
     }),

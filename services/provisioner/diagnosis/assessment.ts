@@ -1,11 +1,15 @@
 // Detects the findings that come from a confirmed node's assessment, which is the stored summary of its plan.
 
+import { findCause } from '../../../shared/model/causes.js';
 import { hasUncertainFiles } from '../model/failed-update.js';
 import type { Assessment } from '../model/node-record.js';
 import { refusalReason } from '../model/outcome.js';
+import { explain } from './circumstances.js';
 import { replacementOf } from './machines.js';
-import { planAdvice } from './remediation.js';
 import type { Detected, Subject } from './subject.js';
+
+/** A record lacks the plan's message, because viewers may not see it. */
+export const showMessage = 'Run "slipway plan NAME", which shows the message';
 
 /** Returns the stored assessment if it is why the node's condition is unknown. */
 function obstacleOf({ record, condition }: Subject): Assessment | undefined {
@@ -13,12 +17,10 @@ function obstacleOf({ record, condition }: Subject): Assessment | undefined {
 }
 
 /** A refusal stops renewals whatever else is known about the node. */
-export function nodeRefused({ record: { assessment } }: Subject): Detected {
-  if (assessment?.reason !== refusalReason) return undefined;
-  return {
-    cause: 'is refused by its profile or the helper, so its renewals have stopped',
-    reason: refusalReason,
-  };
+export function nodeRefused(subject: Subject): Detected {
+  if (subject.record.assessment?.reason !== refusalReason) return undefined;
+  const { cause } = explain(subject, 'gets no renewals', refusalReason);
+  return { cause, reason: refusalReason };
 }
 
 export function profileLost(subject: Subject): Detected {
@@ -37,7 +39,8 @@ export function updateBlocked(subject: Subject): Detected {
   const { isBlocked, isProfileLost, reason } = obstacleOf(subject) ?? {};
   if (!isBlocked || isProfileLost || reason === refusalReason || reason === 'SECRET_MISSING')
     return undefined;
-  return { cause: `cannot be updated, because an update would end with ${reason}`, reason };
+  const { cause, remedy = [] } = explain(subject, 'cannot be updated', reason);
+  return { cause, reason, advice: [showMessage, remedy] };
 }
 
 export function conditionUnknown(subject: Subject): Detected {
@@ -45,18 +48,18 @@ export function conditionUnknown(subject: Subject): Detected {
   if (obstacle === undefined || obstacle.isBlocked || obstacle.isProfileLost) return undefined;
   const { message, reason } = obstacle;
   const cause = 'cannot be compared with what the site would deliver';
-  return { cause, details: message, reason, advice: planAdvice.get(reason ?? '') };
+  return { cause, details: message, reason, advice: findCause(reason)?.remedy };
 }
 
 export function beingChecked(subject: Subject): Detected {
   const { record, condition, site, now } = subject;
   if (condition === undefined) return undefined;
   if (hasUncertainFiles(record) || replacementOf(record, site, now) !== undefined) return undefined;
-  const cause = 'is being checked';
+  const cause = 'is being compared with what the site would deliver';
   if (condition.condition === 'UNKNOWN' && obstacleOf(subject) === undefined)
     return { cause, details: condition.message, advice: "Wait for the node's next check-in" };
   if (!site.awaitsAssessment?.(record)) return undefined;
-  return { cause, details: 'its condition dates from before the last change' };
+  return { cause };
 }
 
 export function outdated({ condition }: Subject): Detected {

@@ -1,8 +1,8 @@
 // Detects the findings about a node's credentials and their renewal.
 
 import { posix } from 'node:path';
+import { isWithdrawn } from '../../../shared/model/causes.js';
 import { credentialId, describeCredential } from '../../../shared/model/installation.js';
-import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
 import {
   currentInstallation,
   knownCredentials,
@@ -51,10 +51,8 @@ export function credentialsUnusable(subject: Subject): Detected {
 }
 
 /** Returns the next step if an update cannot replace the node's credentials. */
-function otherAdvice({ record, now }: Subject): string | undefined {
+function otherAdvice({ record }: Subject): string | undefined {
   if (record.state !== 'CONFIRMED') return 'The node receives new credentials when it is provisioned';
-  if (record.assessment?.reason === refusalReason) return 'Follow the advice for NODE_REFUSED';
-  if (failedRenewals(record, now).length > 0) return 'Follow the advice for RENEWAL_FAILED';
   if (record.checkIn !== undefined) return undefined;
   return 'If the node is enrolled and switched off, it renews when it starts. Otherwise, run "slipway reprovision NAME"';
 }
@@ -74,10 +72,10 @@ export function renewalWaiting({ record, site, now }: Subject): Detected {
   };
 }
 
-export function renewalFailed({ record, now }: Subject): Detected {
-  return failedRenewals(record, now).map(({ failure, names }) =>
+export function renewalFailed(subject: Subject): Detected {
+  return failedRenewals(subject.record, subject.now).map(({ failure, names }) =>
     describeFailure(
-      record,
+      subject,
       failure,
       names.length === 0 ? 'renew its credentials' : `renew its ${names.join(' and ')}`,
     ),

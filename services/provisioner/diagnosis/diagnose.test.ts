@@ -140,7 +140,7 @@ describe('a missed update', () => {
     } as const;
     expect(problems({ profile: 'web', missedUpdate, assessment })).toMatchObject([
       { code: 'NODE_REFUSED' },
-      { code: 'UPDATE_MISSED', advice: expect.stringMatching(/^First follow the advice for NODE_REFUSED/) },
+      { code: 'UPDATE_MISSED', advice: expect.stringMatching(/^First correct what blocks its updates/) },
     ]);
   });
 });
@@ -165,7 +165,7 @@ it.each([
   ['HELPER_EXIT', false],
 ])('advises publishing after %s only if an edit could help and the site publishes', (reason, needsEdit) => {
   const advisesApply = (isPublishing: boolean) => {
-    const [finding] = problems({ update: attempt('FAILED', now, reason) }, { isPublishing });
+    const [finding] = problems({ update: attempt('FAILED', now, reason) }, { traits: { isPublishing } });
     return finding?.advice.includes('"slipway apply"');
   };
   expect(advisesApply(true)).toBe(needsEdit);

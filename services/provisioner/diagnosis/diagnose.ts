@@ -1,18 +1,24 @@
 // Diagnoses a node. Every view of a node's health presents this result.
 
 import { pausedAdvice } from '../../../shared/grpc/obstacle.js';
+import { renderAdvice, type Step, stepsOf } from '../../../shared/model/advice.js';
 import type { Diagnosis, Finding, Health } from '../model/finding.js';
 import { conditionOf } from '../model/node-condition.js';
 import type { Assessment, NodeRecord } from '../model/node-record.js';
-import { joinSentences } from './format.js';
-import { replacementOf } from './machines.js';
+import { circumstancesOf } from './circumstances.js';
+import { describeConflict, replacementOf } from './machines.js';
 import { type FindingCode, findingCodes, rules } from './rules.js';
 import type { Occurrence, SiteState, Subject } from './subject.js';
 
-export type NodeDiagnosis = Diagnosis<FindingCode>;
+export type NodeDiagnosis = Diagnosis<FindingCode> & Pick<SiteState, 'traits'>;
 
 /** Diagnoses records with the site's state at one moment. */
 export type Diagnose = (record: NodeRecord) => NodeDiagnosis;
+
+type Found = Occurrence & { readonly code: FindingCode };
+
+const failingHelperAdvice =
+  'The helper fails for every node, so fix it first; "slipway status" shows the error';
 
 const orderedRules = findingCodes.map((code) => [code, rules[code]] as const);
 
@@ -29,72 +35,64 @@ const possiblyReplaced: Assessment = {
 export function diagnose(record: NodeRecord, site: SiteState, now: number): NodeDiagnosis {
   const condition = replacementOf(record, site, now) ? possiblyReplaced : conditionOf(record, now);
   const subject: Subject = { record, condition, site, now };
-  const findings: Finding<FindingCode>[] = [];
+  const found: Found[] = [];
   let health: Health = 'WELL';
   for (const [code, rule] of orderedRules) {
     if (record.state !== 'CONFIRMED' && !rule.inAnyState) continue;
     const detected = rule.detect(subject);
     if (detected === undefined) continue;
     for (const occurrence of 'cause' in detected ? [detected] : detected) {
-      findings.push(findingOf(code, occurrence, subject, findings[0]));
+      found.push({ ...occurrence, code });
       if (health === 'WELL') health = occurrence.health ?? rule.health;
     }
   }
-  return { health, findings: findings.map((each) => withObstacle(each, findings, site)), condition };
+  const findings = found.map((each) => findingOf(each, found, subject));
+  return { health, findings, condition, traits: site.traits };
 }
 
-function findingOf(
-  code: FindingCode,
-  { cause, details = '', reason = '', since, remedy, advice }: Occurrence,
-  { record, site }: Subject,
-  mostUrgent: Finding | undefined,
-): Finding<FindingCode> {
-  const rule = rules[code];
-  const steps =
-    rule.yields && mostUrgent
-      ? `Follow the advice for ${mostUrgent.code}`
-      : joinSentences(remedy, advice ?? rule.advice);
+function findingOf(own: Found, all: readonly Found[], subject: Subject): Finding<FindingCode> {
+  const { code, cause, reason = '', since, nodeKey } = own;
+  const root = rootOf(own, all);
+  const details = [own.details];
+  // A view that shows only the most urgent finding must still show why its advice applies.
+  if (all.indexOf(root) > all.indexOf(own)) details.push(`It ${root.cause}.`, root.details);
+  if (own === all[0]) details.push(describeConflict(subject));
   return {
     code,
-    severity: rule.severity,
+    severity: rules[code].severity,
     cause,
-    details,
+    details: details.filter(Boolean).join('\n'),
     reason,
     since,
-    advice: withPublishing(steps, site).replaceAll(/\bNAME\b/g, () => record.identity),
+    nodeKey,
+    advice: adviceOf(root, all, subject),
   };
 }
 
-/** Adds the step that publishes an edit. Without it, a retry would send the failed revision again. */
-function withPublishing(advice: string, site: SiteState): string {
-  if (!site.isPublishing || advice.includes('"slipway apply"')) return advice;
-  const suggestsEdit = /\b(profiles?|template|agent_release)\b/.test(advice);
-  if (!suggestsEdit) return advice;
-  return joinSentences(advice, 'If you edit the profiles, publish them first with "slipway apply"');
+/** Returns the finding whose advice applies, which is another one if this one only follows from it. */
+function rootOf(own: Found, all: readonly Found[]): Found {
+  const { yields, follows } = rules[own.code];
+  const other = yields ? all[0] : all.find(({ code }) => follows?.includes(code));
+  return other === undefined || other === own ? own : rootOf(other, all);
 }
 
-/** Starts the advice with the step that must come first, if one of its commands would fail now. */
-function withObstacle(
-  finding: Finding<FindingCode>,
-  all: readonly Finding<FindingCode>[],
-  site: SiteState,
-): Finding<FindingCode> {
-  const obstacle = obstacleTo(finding.advice, all, site);
-  return obstacle === undefined ? finding : { ...finding, advice: joinSentences(obstacle, finding.advice) };
+/** The advice starts with whatever would make one of its steps fail now. */
+function adviceOf(own: Found, all: readonly Found[], { record, site }: Subject): string {
+  const { code, remedy = [], advice = rules[code].advice, nodeKey } = own;
+  const known = { ...circumstancesOf(site.traits, record), identity: record.identity, nodeKey };
+  const steps = stepsOf([remedy, advice], known);
+  return renderAdvice([obstacleTo(steps, all, site) ?? [], steps], known);
 }
 
-function obstacleTo(
-  advice: string,
-  all: readonly Finding<FindingCode>[],
-  site: SiteState,
-): string | undefined {
-  const updates = advice.includes('"slipway update ');
-  const needsRun = updates || advice.includes('"slipway provision ');
-  if (site.isPaused && needsRun) return pausedAdvice;
-  if (site.lacksRevision && needsRun) return 'No profiles are in use, so run "slipway apply" first';
-  if (!updates) return undefined;
+function obstacleTo(steps: readonly Step[], all: readonly Found[], site: SiteState): string | undefined {
+  const updates = steps.some(({ kind }) => kind === 'UPDATE');
+  if (!updates && !steps.some(({ kind }) => kind === 'RUN')) return undefined;
+  if (site.isPaused) return pausedAdvice;
+  if (site.lacksRevision) return 'No profiles are in use, so run "slipway apply" first';
+  // Updates bypass the breaker.
+  if (!updates) return site.isHelperFailing ? failingHelperAdvice : undefined;
   if (site.areProfilesInvalid)
     return 'Correct the invalid profiles first; "slipway profiles check" shows the error';
-  const blocker = all.find(({ code }) => rules[code].blocksUpdates);
-  return blocker === undefined ? undefined : `First follow the advice for ${blocker.code}`;
+  const isBlocked = all.some(({ code }) => rules[code].blocksUpdates);
+  return isBlocked ? 'First correct what blocks its updates; "slipway plan NAME" shows the cause' : undefined;
 }

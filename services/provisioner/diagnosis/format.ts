@@ -2,14 +2,6 @@
 
 import { formatDuration } from '../../../shared/config/durations.js';
 
-/** Joins the non-empty sentences with full stops. The result has no final full stop. */
-export function joinSentences(...sentences: readonly (string | undefined)[]): string {
-  return sentences
-    .filter((sentence) => sentence !== undefined && sentence !== '')
-    .map((sentence) => sentence?.replace(/\.$/, ''))
-    .join('. ');
-}
-
 /** Formats Unix milliseconds to the second: `2030-01-01T00:00:00Z`. */
 export function formatTimestamp(moment: number): string {
   return new Date(moment).toISOString().replace(/\.\d+Z$/, 'Z');
@@ -20,11 +12,6 @@ export function formatSpan(ms: number): string {
   if (ms < 1_000) return 'less than 1s';
   const unit = ms < 3_600_000 ? 1_000 : 60_000;
   return formatDuration(Math.round(ms / unit) * unit);
-}
-
-/** Formats the advice that ends a message, if any. The CLI starts a new line at "What to do: ". */
-export function formatAdvice(advice: string | undefined): string {
-  return advice === undefined || advice === '' ? '' : `What to do: ${advice}`;
 }
 
 /** Prefixes non-empty text with a colon. */

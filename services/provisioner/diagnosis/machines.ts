@@ -1,16 +1,17 @@
 // Detects the findings about which machine uses a node's name, and whether it is still there.
 
 import { displayAddress } from '../../../shared/model/route.js';
-import { refusalAdvice } from '../../../shared/refusals/advice.js';
+import { keylessAdvice } from '../../../shared/refusals/advice.js';
 import { runningClone } from '../model/node-condition.js';
 import { isWithin } from '../model/node-past.js';
 import { checkInResolutionMs, type NodeRecord } from '../model/node-record.js';
-import type { Detected, NameClaim, SiteState, Subject } from './subject.js';
+import type { Detected, NameClaim, Occurrence, SiteState, Subject } from './subject.js';
 
 /** Exceeds the check-in interval of 500,000 nodes, which is 83 minutes. */
 const maxSilenceMs = 2 * 3_600_000;
 /** A refused machine tries again at least once a minute. */
 const claimTtlMs = 3 * 60_000;
+const conflictTtlMs = 2 * 3_600_000;
 /** Allows for the jitter of a check-in, and for a restart of the agent. */
 const lateCheckIn = { share: 1.25, graceMs: 10_000 };
 
@@ -32,14 +33,14 @@ export function replacementPending({ record, site, now }: Subject): Detected {
   return {
     cause: `has stopped checking in, and ${describeClaimant(claim)} claims its name. It may have been reinstalled`,
     since: claim.firstAt,
-    advice: claimAdvice(record, claim),
+    ...claimAdvice(claim),
   };
 }
 
 export function nameClaimed({ record, site, now }: Subject): Detected {
   const claim = claimOf(record, site, now);
   if (claim === undefined || replacementOf(record, site, now) !== undefined) return undefined;
-  const found = { since: claim.firstAt, advice: claimAdvice(record, claim) };
+  const found = { since: claim.firstAt, ...claimAdvice(claim) };
   const claimed = `has a name that ${describeClaimant(claim)} claims`;
   if ((record.checkIn?.at ?? 0) > claim.firstAt)
     return { ...found, cause: `${claimed}, but still checks in` };
@@ -71,6 +72,14 @@ function describeClaimant({ source, nodeKey }: NameClaim): string {
   return `another machine at ${source}${nodeKey === undefined ? '' : ` with the node key ${nodeKey}`}`;
 }
 
-function claimAdvice({ identity }: NodeRecord, { nodeKey }: NameClaim): string {
-  return refusalAdvice('KEY_MISMATCH', { identity, nodeKey });
+function claimAdvice({ nodeKey }: NameClaim): Pick<Occurrence, 'nodeKey' | 'advice'> {
+  return nodeKey === undefined ? { advice: keylessAdvice } : { nodeKey };
+}
+
+/** Describes a recent conflict over the name of a node that is not confirmed, and so cannot have CLONE_RUNNING. */
+export function describeConflict({ record: { state, conflict }, now }: Subject): string | undefined {
+  if (state === 'CONFIRMED' || conflict === undefined || !isWithin(conflictTtlMs, conflict.at, now))
+    return undefined;
+  const machines = `${displayAddress(conflict.address)} and ${displayAddress(conflict.newcomerAddress)}`;
+  return `Two machines report this identity: ${machines}. The first keeps it while it responds.`;
 }

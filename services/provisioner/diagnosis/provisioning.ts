@@ -1,92 +1,94 @@
 // Detects the findings of a node that is not confirmed.
 
-import { refusalAdvice } from '../../../shared/refusals/advice.js';
+import type { Advice } from '../../../shared/model/advice.js';
 import { count } from '../../../shared/text.js';
-import { issuerOutageOf } from '../model/join.js';
-import { lastFinishedRun, type NodeRecord, type RecordedRun } from '../model/node-record.js';
-import { refusalReason } from '../model/outcome.js';
-import { describeLastRun } from './last-run.js';
-import { adviceFor } from './remediation.js';
+import {
+  isRefusedNewcomer,
+  lastFinishedRun,
+  type NodeRecord,
+  type RecordedRun,
+} from '../model/node-record.js';
+import { explain } from './circumstances.js';
 import type { Detected, Subject } from './subject.js';
 
 const forgetIfGone = 'If the machine is gone for good, run "slipway identity forget NAME"';
 
 /** `slipway provision` cannot reach a node in provisioning mode after these failures. */
-const stepsWithoutRetry: ReadonlyMap<string, string> = new Map([
+const stepsWithoutRetry: ReadonlyMap<string, Advice> = new Map<string, Advice>([
   ['NODE_GONE', forgetIfGone],
   ['CONFIRMATION_MISSED', forgetIfGone],
-  ['NOT_PROVISIONING', ''],
+  ['NOT_PROVISIONING', []],
 ]);
 
 /** A node keeps its reason while it is retried, so this finding does not flicker. */
-export function provisioningFailed({ record }: Subject): Detected {
+export function provisioningFailed(subject: Subject): Detected {
+  const { record, site } = subject;
   const { state, reason, message, loop } = record;
   if (state === 'CONFIRMED' || state === 'SHUT_DOWN' || isRefusedNewcomer(record)) return undefined;
   if (loop !== undefined)
     return {
       cause: `has returned to provisioning mode ${count(loop.times, 'time')} in a short time`,
       reason,
-      advice: loopAdvice,
+      advice: "Check plugin.choria.server.provision in its configuration, and check the node's log and disk",
     };
   // A failed rollback has its own finding.
   if (reason === '' || reason === 'ROLLBACK_FAILED') return undefined;
-  const remedy = adviceFor(reason);
-  const step = stepsWithoutRetry.get(reason);
+  const machine = (reason === 'KEY_MISMATCH' ? site.claims : site.applicants).get(record.identity);
   return {
-    cause: `could not be provisioned: ${reason}`,
-    details: message,
+    ...explain(subject, 'could not be provisioned', reason, record.cause),
+    // The record's own message may end before the hook's last lines.
+    details: (reason === 'ACTIVATION_FAILED' && lastFinishedRun(record)?.activationMessage) || message,
     reason,
-    remedy,
-    advice: step,
+    nodeKey: reason === 'KEY_MISMATCH' || reason === 'TOKEN_EXHAUSTED' ? machine?.nodeKey : undefined,
+    advice: stepsWithoutRetry.get(reason),
   };
 }
 
-export const loopAdvice =
-  "Check plugin.choria.server.provision in its configuration, and check the node's log and disk";
-
-/** A refusal is the site's own decision, unless it leaves a node that once worked without a configuration. */
-function isRefusedNewcomer({ reason, confirmed }: NodeRecord): boolean {
-  return reason === refusalReason && confirmed === undefined;
-}
-
-export function provisioningRefused({ record }: Subject): Detected {
-  if (record.state === 'CONFIRMED' || record.state === 'SHUT_DOWN' || !isRefusedNewcomer(record))
-    return undefined;
-  return { cause: 'is refused by its profile or the helper', details: record.message, reason: record.reason };
+export function provisioningRefused(subject: Subject): Detected {
+  const { record } = subject;
+  const { state, reason, message } = record;
+  if (state === 'CONFIRMED' || state === 'SHUT_DOWN' || !isRefusedNewcomer(record)) return undefined;
+  const run = lastFinishedRun(record);
+  if (run?.outcome !== 'FAILED')
+    return { ...explain(subject, 'is not provisioned', reason, record.cause), details: message, reason };
+  const failure = explain(subject, 'was refused, and its last retry failed', run.reason);
+  return { ...failure, details: message, reason, advice: forgetIfGone };
 }
 
 export function issuerUnavailable({ record }: Subject): Detected {
-  const details = issuerOutageOf(deferredEnrolment(record)?.message);
-  return details === undefined ? undefined : { cause: 'is waiting for the JWT issuer', details };
+  const run = deferredRun(record);
+  if (run?.cause !== 'ISSUER_UNAVAILABLE') return undefined;
+  return { cause: 'is waiting for the JWT issuer', details: run.message };
 }
 
-/** Returns the node's last run if it was deferred at ENROL. */
-function deferredEnrolment(record: NodeRecord): RecordedRun | undefined {
-  const run = lastFinishedRun(record);
-  return isDeferred(record) && run?.lastStep === 'ENROL' ? run : undefined;
+export function enrolmentPending(subject: Subject): Detected {
+  const { record, site } = subject;
+  const run = deferredRun(record);
+  if (run?.lastStep !== 'ENROL' || run.cause === 'ISSUER_UNAVAILABLE') return undefined;
+  const effect = 'is not enrolled yet';
+  const machine = site.applicants.get(record.identity);
+  if (machine !== undefined)
+    return { ...explain(subject, effect, machine.reason), nodeKey: machine.nodeKey, advice: [] };
+  // The operator may have acted since the machine's last attempt.
+  if (run.cause === 'APPROVAL_REQUIRED' || (run.cause === 'ENROLMENT_CLOSED' && !site.isEnrolmentClosed))
+    return { cause: effect };
+  const found = explain(subject, effect, run.cause);
+  return { ...found, details: run.message, advice: found.remedy && [] };
 }
 
-export function enrolmentPending({ record, site }: Subject): Detected {
-  const run = deferredEnrolment(record);
-  if (run === undefined || issuerOutageOf(run.message) !== undefined) return undefined;
-  const { identity, message } = record;
-  const applicant = site.applicants.get(identity);
-  const advice =
-    applicant === undefined
-      ? undefined
-      : refusalAdvice(applicant.reason, { identity, nodeKey: applicant.nodeKey });
-  const details = applicant?.reason === 'TOKEN_REVOKED' ? 'its token is revoked' : message;
-  return { cause: 'is not enrolled yet', details, advice };
-}
-
-export function provisioningDeferred({ record }: Subject): Detected {
+export function provisioningDeferred(subject: Subject): Detected {
+  const { record } = subject;
   const run = lastFinishedRun(record);
   if (!isDeferred(record) || run?.lastStep === 'ENROL') return undefined;
-  return {
-    cause: 'had its provisioning deferred',
-    details: record.message,
-    remedy: describeLastRun(run).advice,
-  };
+  const code = run?.cause ?? 'DEFERRED';
+  const found = explain(subject, 'is not provisioned yet', code);
+  if (code === 'NO_PROFILE') return found;
+  const isRetryUseless = code === 'NO_REVISION' || code === 'AGENT_DOWNLOADING';
+  return { ...found, details: record.message, advice: isRetryUseless ? [] : undefined };
+}
+
+function deferredRun(record: NodeRecord): RecordedRun | undefined {
+  return isDeferred(record) ? lastFinishedRun(record) : undefined;
 }
 
 /** Also true while a deferred node is retried. */
@@ -108,7 +110,17 @@ export function provisioning({ record }: Subject): Detected {
   const cause = progress[record.state];
   if (cause === undefined || record.reason !== '' || record.loop !== undefined || isDeferred(record))
     return undefined;
-  return { cause, since: record.stateSince };
+  const since = record.stateSince;
+  if (record.state === 'AWAITING_CONFIRMATION')
+    return {
+      cause,
+      since,
+      advice: "Wait for the node's hooks to finish. If they have, check that its agent can reach discovery",
+    };
+  const run = lastFinishedRun(record);
+  if (run?.outcome !== 'SUPERSEDED') return { cause, since, details: record.message };
+  const advice = 'If this repeats, check why the node keeps rebooting, or look for a second provisioner';
+  return { cause, since, details: run.message, advice };
 }
 
 export function shutDown({ record }: Subject): Detected {

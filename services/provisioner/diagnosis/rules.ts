@@ -1,12 +1,12 @@
 // The table of findings. Run "npm run docs" after a change, to update the manual.
 
-import { refusalAdvice } from '../../../shared/refusals/advice.js';
+import { type Advice, only, step, stepsOf } from '../../../shared/model/advice.js';
+import { causes } from '../../../shared/model/causes.js';
 import type { Health, Severity } from '../model/finding.js';
 import * as assessment from './assessment.js';
 import * as credentials from './credentials.js';
 import * as machines from './machines.js';
 import * as provisioning from './provisioning.js';
-import { adviceFor, planAdvice, restoreAdvice } from './remediation.js';
 import type { Detected, Subject } from './subject.js';
 import * as updates from './updates.js';
 
@@ -18,14 +18,15 @@ export interface Rule {
   readonly title: string;
   /** For the manual: when the finding begins and ends. */
   readonly meaning: string;
-  /** The next step. NAME stands for the node. */
-  readonly advice: string;
+  readonly advice: Advice;
   /** For the manual: true if a remedy for the failure's reason precedes `advice`. */
   readonly startsWithRemedy?: true;
   /** The next step for several nodes, if there is a better one than to explain the first. */
   readonly groupAdvice?: string;
   /** True if the advice could repeat or hide the cause of a more urgent finding, whose advice then applies. */
   readonly yields?: true;
+  /** The findings that cause this one. If the node has one, its advice applies. */
+  readonly follows?: readonly string[];
   /** True if no update of the node can succeed while it lasts. */
   readonly blocksUpdates?: true;
   /** True if a plan shows the finding as the node's result, and so does not list it separately. */
@@ -35,8 +36,12 @@ export interface Rule {
   readonly detect: (subject: Subject) => Detected;
 }
 
-const replaceCredentials =
-  'Check that the node checks in, and that the site is not paused. To send new credentials now, run "slipway update NAME --force"';
+const replaceCredentials = step(
+  'UPDATE',
+  'Check that the node checks in. To send new credentials now, run "slipway update NAME --force"',
+);
+const renewalFaults = ['NODE_REFUSED', 'RENEWAL_FAILED'];
+const retryRun = step('RUN', 'The node is retried automatically. To retry now, run "slipway provision NAME"');
 const listReasons = 'Run "slipway plan", which lists the nodes with the cause and the next step';
 
 /** The most urgent first. */
@@ -47,7 +52,7 @@ const table = {
     title: 'could not roll back, so the workload may be down',
     meaning:
       'An activation failed, and so did its rollback. Ends when the node activates another configuration',
-    advice: `${adviceFor('ROLLBACK_FAILED')}. Then run "slipway update NAME --force"`,
+    advice: [causes.ROLLBACK_FAILED.remedy, updates.retryWithForce],
     inAnyState: true,
     detect: updates.rollbackFailed,
   },
@@ -57,8 +62,10 @@ const table = {
     title: 'never answered an update',
     meaning:
       "The node did not report an update's result within `confirm_timeout`, so its condition is unknown. Ends at its next check-in",
-    advice:
-      'The update may have cut the node off. Check it from its console, and restore its connection to discovery. If the change was the cause, also fix or revert the profile',
+    advice: [
+      'The update may have cut the node off. Check it from its console, and restore its connection to discovery',
+      step('EDIT', 'If the change was the cause, also fix or revert SOURCE'),
+    ],
     detect: updates.updateUnanswered,
   },
   CREDENTIALS_EXPIRED: {
@@ -67,6 +74,7 @@ const table = {
     title: 'with expired credentials',
     meaning: 'A certificate or the server token has expired. Ends when it is replaced',
     advice: replaceCredentials,
+    follows: renewalFaults,
     inAnyState: true,
     detect: credentials.credentialsExpired,
   },
@@ -77,6 +85,7 @@ const table = {
     meaning:
       'A credential is missing, does not match its key, or is not yet valid. Ends when it is replaced, usually by a renewal',
     advice: replaceCredentials,
+    follows: renewalFaults,
     detect: credentials.credentialsUnusable,
   },
   CLONE_RUNNING: {
@@ -94,7 +103,7 @@ const table = {
     title: 'failed to be provisioned',
     meaning:
       'The last attempt failed, or the node keeps returning to provisioning mode. Ends when a run succeeds',
-    advice: 'The node is retried automatically. To retry now, run "slipway provision NAME"',
+    advice: retryRun,
     inAnyState: true,
     startsWithRemedy: true,
     detect: provisioning.provisioningFailed,
@@ -105,7 +114,7 @@ const table = {
     title: 'possibly replaced by a machine that waits for approval',
     meaning:
       "Another machine claims the name, and the bound node has missed a check-in, as after a reinstallation. The node's condition is unknown. Ends with an approval, a check-in, or three minutes without a claim",
-    advice: refusalAdvice('KEY_MISMATCH'),
+    advice: causes.KEY_MISMATCH.remedy,
     detect: machines.replacementPending,
   },
   NODE_REFUSED: {
@@ -114,7 +123,7 @@ const table = {
     title: 'configured but now refused, so renewals have stopped',
     meaning:
       "The profiles now refuse a configured node, or the helper did at the node's last update or renewal. Ends when they accept it again",
-    advice: planAdvice.get('NODE_REFUSED') ?? '',
+    advice: stepsOf(causes.NODE_REFUSED.remedy, { isConfigured: true }),
     groupAdvice: listReasons,
     isPlanResult: true,
     blocksUpdates: true,
@@ -125,7 +134,7 @@ const table = {
     health: 'FAILING',
     title: 'no longer matched by a profile',
     meaning: 'The node had a profile, and now matches none. Ends when one matches again',
-    advice: planAdvice.get('PROFILE_LOST') ?? '',
+    advice: causes.PROFILE_LOST.remedy,
     groupAdvice: listReasons,
     isPlanResult: true,
     blocksUpdates: true,
@@ -137,7 +146,7 @@ const table = {
     title: 'waiting for a secret',
     meaning:
       "The node's templates use a secret whose file is missing or unusable. In a cluster, only the file on the member that owns the node counts. Ends when the file is usable",
-    advice: planAdvice.get('SECRET_MISSING') ?? '',
+    advice: causes.SECRET_MISSING.remedy,
     groupAdvice: listReasons,
     isPlanResult: true,
     blocksUpdates: true,
@@ -149,7 +158,7 @@ const table = {
     title: 'that cannot be updated',
     meaning:
       "An update would fail or be deferred, as after a mistake in a template. Ends when the node's plan has no failure",
-    advice: 'Run "slipway plan NAME", and correct the cause that it shows',
+    advice: [assessment.showMessage, 'Correct its cause'],
     groupAdvice: listReasons,
     isPlanResult: true,
     blocksUpdates: true,
@@ -161,7 +170,8 @@ const table = {
     title: 'failed an update',
     meaning:
       "The last update failed. Ends when one succeeds, or when you fix or revert the node's content in the profiles. An update that ended as `CANCELLED`, `SITE_UNAVAILABLE`, `PROFILES_CHANGED` or `SECRET_MISSING` was withdrawn, and does not count",
-    advice: 'Then run "slipway update NAME"',
+    advice: updates.retry,
+    follows: ['ROLLBACK_FAILED'],
     startsWithRemedy: true,
     detect: updates.updateFailed,
   },
@@ -171,8 +181,7 @@ const table = {
     title: 'fell back to the previous agent',
     meaning:
       "A managed node's new agent kept crashing, so the previous one runs again. Nothing retries the upgrade. Ends when the node has another configuration or agent",
-    advice:
-      'Find the cause in the log of the node\'s agent. Repair the node, or correct or revert agent_release. Then run "slipway update NAME"',
+    advice: [causes.AGENT_FELL_BACK.remedy, updates.retry],
     detect: updates.agentFellBack,
   },
   RENEWAL_FAILED: {
@@ -181,6 +190,7 @@ const table = {
     title: 'failed a renewal',
     meaning: 'The last renewal of a credential failed. Ends when the credential is replaced',
     advice: 'The renewal is then retried automatically',
+    follows: ['ROLLBACK_FAILED', 'NODE_REFUSED'],
     startsWithRemedy: true,
     detect: credentials.renewalFailed,
   },
@@ -190,8 +200,7 @@ const table = {
     title: 'with a dropped service that may still be running',
     meaning:
       'An update dropped a service from a managed node, and the hook that should stop it failed. Ends with a forced update, or when the profile has the service again',
-    advice:
-      'Stop the service on the node, whose log has the output of the hook. Then run "slipway update NAME --force" to clear this finding',
+    advice: ['Stop the service on the node, whose log has the output of the hook', updates.retryWithForce],
     detect: updates.serviceNotStopped,
   },
   CREDENTIALS_EXPIRING: {
@@ -200,6 +209,7 @@ const table = {
     title: 'with credentials near expiry',
     meaning: 'A credential is past five sixths of its lifetime. Ends when it is replaced or expires',
     advice: replaceCredentials,
+    follows: renewalFaults,
     inAnyState: true,
     detect: credentials.credentialsExpiring,
   },
@@ -208,7 +218,7 @@ const table = {
     health: 'SILENT',
     title: 'stopped checking in',
     meaning: 'An enrolled node has not checked in for two hours. Ends at its next check-in',
-    advice: `${adviceFor('NODE_GONE')}. If the machine is gone for good, run "slipway identity retire NAME"`,
+    advice: [causes.NODE_GONE.remedy, 'If the machine is gone for good, run "slipway identity retire NAME"'],
     detect: machines.notCheckingIn,
   },
   RENEWAL_WAITING: {
@@ -217,8 +227,10 @@ const table = {
     title: 'with a renewal that waits for the site to be reopened',
     meaning:
       "After a restore, a renewal waits because it [could change a usable certificate's names](updates.md#renewals-after-a-restore). Ends when enrolment is opened, or when the certificate is replaced, unusable or past three quarters of its lifetime",
-    advice:
-      'Repeat the changes that you made since the backup, including those to certificate names. Then run "slipway identity open"',
+    advice: [
+      step('EDIT', 'Repeat the changes that you made since the backup, including those to certificate names'),
+      'Then run "slipway identity open"',
+    ],
     detect: credentials.renewalWaiting,
   },
   UPDATE_MISSED: {
@@ -227,7 +239,7 @@ const table = {
     title: 'missed an update',
     meaning:
       'An update could not reach the node. Ends when the node is updated or provisioned, when you revert the change, or when the name is retired or forgotten. `slipway why NAME` shows whether the rollout will still [deliver the update](../guides/keep-nodes-current.md#absent-nodes)',
-    advice: 'Then run "slipway update NAME"',
+    advice: updates.retry,
     startsWithRemedy: true,
     detect: updates.updateMissed,
   },
@@ -237,7 +249,7 @@ const table = {
     title: 'waiting for the JWT issuer',
     meaning:
       "A new machine's `join_command` fails, or the provisioner cannot load the keys of its [join rule](../guides/enrol-cloud-machines.md). Ends when its JWT is checked",
-    advice: refusalAdvice('ISSUER_UNAVAILABLE'),
+    advice: causes.ISSUER_UNAVAILABLE.remedy,
     inAnyState: true,
     detect: provisioning.issuerUnavailable,
   },
@@ -247,7 +259,7 @@ const table = {
     title: 'not enrolled yet',
     meaning: 'A new machine waits for approval, or for enrolment to be opened. Ends when it enrols',
     advice:
-      'Run "slipway identity pending", which lists the machines that wait for approval and how to approve them',
+      'Check that the machine is running. If it needs an approval, "slipway identity pending" shows how to give it',
     inAnyState: true,
     detect: provisioning.enrolmentPending,
   },
@@ -257,7 +269,8 @@ const table = {
     title: 'deferred',
     meaning:
       "No profile matches the node, or the node's run was deferred by its profile, the helper, the signer or the node itself. Ends when a run has a different outcome",
-    advice: 'The node is retried automatically. To retry now, run "slipway provision NAME"',
+    advice: retryRun,
+    startsWithRemedy: true,
     inAnyState: true,
     detect: provisioning.provisioningDeferred,
   },
@@ -266,7 +279,7 @@ const table = {
     health: 'WAITING',
     title: 'being provisioned',
     meaning: 'The node is queued, in a run, or about to confirm its configuration',
-    advice: 'Wait for the node',
+    advice: step('RUN', 'If it takes long, "slipway why NAME --verbose" shows what the node waits for'),
     inAnyState: true,
     detect: provisioning.provisioning,
   },
@@ -285,7 +298,7 @@ const table = {
     title: 'waiting for an update',
     meaning:
       'An update is requested, or a running rollout has yet to reach the node. Ends when the update is sent or withdrawn',
-    advice: 'Wait. A node that calls home may receive the update only at its next check-in',
+    advice: ['Wait for the update', only('CALLS_HOME', 'It may arrive only at the next check-in')],
     detect: updates.updateWaiting,
   },
   OUTDATED: {
@@ -293,7 +306,7 @@ const table = {
     health: 'OUTDATED',
     title: 'with undelivered changes',
     meaning: 'An update would change a file or replace a credential. Ends with that update, or a revert',
-    advice: 'Review the change with "slipway plan NAME", then run "slipway update NAME"',
+    advice: step('UPDATE', 'Review the change with "slipway plan NAME", then run "slipway update NAME"'),
     groupAdvice: 'Run "slipway plan", which shows the changes and how to apply them',
     yields: true,
     isPlanResult: true,
@@ -305,7 +318,8 @@ const table = {
     title: 'modified locally',
     meaning:
       'The only differences are files that were edited or deleted on the node. Ends when they are restored',
-    advice: restoreAdvice,
+    // It names one node, because forcing a whole selection would replace the credentials of all its nodes.
+    advice: step('UPDATE', 'To restore the delivered files, run "slipway update NAME --force"'),
     groupAdvice: listReasons,
     yields: true,
     isPlanResult: true,
@@ -339,8 +353,8 @@ const table = {
     health: 'INACTIVE',
     title: 'refused',
     meaning: 'A profile or the helper refused a node that was never configured. Ends when they accept it',
-    advice:
-      'If the node is yours, make the profiles or the helper accept it, and run "slipway provision NAME". Otherwise, investigate the machine at that address',
+    advice: retryRun,
+    startsWithRemedy: true,
     inAnyState: true,
     detect: provisioning.provisioningRefused,
   },
@@ -349,8 +363,10 @@ const table = {
     health: 'INACTIVE',
     title: 'shut down',
     meaning: "An operator or the helper stopped the node's agent. Ends when the agent reports again",
-    advice:
-      'Nothing, unless you need the node again. Then start its agent, after changing any profile or reply that shuts it down',
+    advice: [
+      step('EDIT', 'If you need the node again, check that SOURCE does not shut it down'),
+      'Then start its agent',
+    ],
     inAnyState: true,
     detect: provisioning.shutDown,
   },
@@ -360,7 +376,7 @@ const table = {
     title: 'retired',
     meaning:
       'An operator retired the name. Its machine may still be running. Ends when the name is forgotten',
-    advice: 'Switch the machine off. To use the name again, run "slipway identity forget NAME"',
+    advice: causes.NODE_RETIRED.remedy,
     inAnyState: true,
     detect: provisioning.retired,
   },
@@ -370,7 +386,7 @@ const table = {
     title: 'whose name another machine claims',
     meaning:
       'A machine with another key has claimed the name, and was refused. The health of the bound node is waiting until its next check-in shows that it was not replaced, and then well again. Ends with an approval, or three minutes without a claim',
-    advice: refusalAdvice('KEY_MISMATCH'),
+    advice: causes.KEY_MISMATCH.remedy,
     inAnyState: true,
     detect: machines.nameClaimed,
   },

@@ -1,13 +1,17 @@
 // Caches the site's state for diagnoses: the refused machines from discovery, and the rollouts from the store.
 
+import { isDeepStrictEqual } from 'node:util';
 import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Refusal, RefusalList, RefusalQuery } from '../../../shared/refusals/recent-refusals.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { type Diagnose, diagnose } from './diagnose.js';
-import type { NameClaim, SiteState } from './subject.js';
+import type { NameClaim, SiteState, SiteTraits } from './subject.js';
 
-export type RolloutState = Pick<SiteState, 'missedUpdates' | 'queuedIn'>;
+export interface RolloutState extends Pick<SiteState, 'missedUpdates' | 'queuedIn'> {
+  /** The IDs that `queuedIn` can return. */
+  readonly running?: readonly string[];
+}
 
 export interface SiteWatchOptions {
   /** Never rejects. */
@@ -18,10 +22,13 @@ export interface SiteWatchOptions {
   readonly loadRollouts: () => Promise<RolloutState>;
   readonly assessor?: () => { prepareView(): Promise<void>; isStale(record: NodeRecord): boolean };
   readonly areProfilesInvalid: () => boolean;
-  readonly isPublishing?: boolean;
+  readonly traits?: SiteTraits;
+  readonly isHelperFailing?: () => boolean;
   readonly lacksRevision?: () => boolean;
   readonly isEnrolmentClosed: () => boolean;
   readonly isPaused: () => boolean;
+  /** Called when a node's claim, applicant or missed update has changed. */
+  readonly onChange?: (identity: Identity) => void;
   readonly clock: Clock;
 }
 
@@ -32,6 +39,7 @@ const maxWaitMs = 1_000;
 const maxClaims = 1_000;
 
 export class SiteWatch {
+  readonly traits?: SiteTraits | undefined;
   readonly #options: SiteWatchOptions;
   #refused: Pick<SiteState, 'claims' | 'applicants'> = { claims: new Map(), applicants: new Map() };
   #rollouts: RolloutState = { missedUpdates: new Map(), queuedIn: () => undefined };
@@ -41,6 +49,7 @@ export class SiteWatch {
 
   constructor(options: SiteWatchOptions) {
     this.#options = options;
+    this.traits = options.traits;
   }
 
   /**
@@ -50,19 +59,14 @@ export class SiteWatch {
    */
   cached(staleElsewhere?: ReadonlySet<Identity>): Diagnose {
     const assessor = this.#options.assessor?.();
-    const { areProfilesInvalid, lacksRevision, isEnrolmentClosed, isPaused, clock } = this.#options;
     const site = {
       ...this.#rollouts,
       ...this.#refused,
       awaitsAssessment: (record: NodeRecord) =>
         Boolean(assessor?.isStale(record) || staleElsewhere?.has(record.identity)),
-      areProfilesInvalid: areProfilesInvalid(),
-      isPublishing: this.#options.isPublishing ?? false,
-      lacksRevision: lacksRevision?.() ?? false,
-      isEnrolmentClosed: isEnrolmentClosed(),
-      isPaused: isPaused(),
+      ...this.#siteWide(),
     };
-    const now = clock.now();
+    const now = this.#options.clock.now();
     return (record) => diagnose(record, site, now);
   }
 
@@ -70,6 +74,29 @@ export class SiteWatch {
   async current(staleElsewhere?: ReadonlySet<Identity>): Promise<Diagnose> {
     await Promise.all([this.#refresh(), this.#options.assessor?.().prepareView()]);
     return this.cached(staleElsewhere);
+  }
+
+  /** Makes the next call of {@link current} refresh the state. */
+  expire(): void {
+    if (this.#loading === undefined) this.#startedAt = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Returns text that changes with the state that can affect every node. */
+  cacheKey(): string {
+    return JSON.stringify([this.#siteWide(), this.#rollouts.running]);
+  }
+
+  /** A change of one of these values makes the provisioner count all nodes again. */
+  #siteWide() {
+    const { areProfilesInvalid, lacksRevision, isEnrolmentClosed, isPaused } = this.#options;
+    return {
+      areProfilesInvalid: areProfilesInvalid(),
+      traits: this.traits,
+      isHelperFailing: this.#options.isHelperFailing?.(),
+      lacksRevision: lacksRevision?.() ?? false,
+      isEnrolmentClosed: isEnrolmentClosed(),
+      isPaused: isPaused(),
+    };
   }
 
   async #refresh(): Promise<void> {
@@ -90,15 +117,27 @@ export class SiteWatch {
     const applicants = refusals.filter(
       ({ reason }) => reason === 'APPROVAL_REQUIRED' || reason === 'ENROLMENT_CLOSED',
     );
-    const revoked = this.#options.ownRefusals?.().filter(({ reason }) => reason === 'TOKEN_REVOKED') ?? [];
+    const own = this.#options.ownRefusals?.() ?? [];
+    const withSpentToken = own.filter(({ reason }) => ['TOKEN_REVOKED', 'TOKEN_EXHAUSTED'].includes(reason));
+    const before = this.#refused;
     this.#refused = {
       claims: claimsOf(refusals),
-      applicants: new Map([...applicants, ...revoked].reverse().map((each) => [each.identity, each])),
+      applicants: new Map([...applicants, ...withSpentToken].reverse().map((each) => [each.identity, each])),
     };
+    this.#reportChanges(before.claims, this.#refused.claims);
+    this.#reportChanges(before.applicants, this.#refused.applicants);
   }
 
   async #loadRollouts(): Promise<void> {
+    const before = this.#rollouts;
     this.#rollouts = await this.#options.loadRollouts();
+    this.#reportChanges(before.missedUpdates, this.#rollouts.missedUpdates);
+  }
+
+  #reportChanges(before: ReadonlyMap<string, unknown>, after: ReadonlyMap<string, unknown>): void {
+    if (before === after) return;
+    for (const name of new Set([...before.keys(), ...after.keys()]))
+      if (!isDeepStrictEqual(before.get(name), after.get(name))) this.#options.onChange?.(name as Identity);
   }
 }
 

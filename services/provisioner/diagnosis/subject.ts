@@ -1,5 +1,6 @@
 // Defines the input and the result of a diagnosis rule.
 
+import type { Advice, Circumstances } from '../../../shared/model/advice.js';
 import type { Refusal } from '../../../shared/refusals/recent-refusals.js';
 import type { Health } from '../model/finding.js';
 import type { Assessment, MissedUpdate, NodeRecord } from '../model/node-record.js';
@@ -18,6 +19,9 @@ export interface AbsentUpdate extends MissedUpdate {
   readonly catchUpUntil?: number | undefined;
 }
 
+/** The settings on which advice depends. */
+export type SiteTraits = Pick<Circumstances, 'hasProfiles' | 'hasHelper' | 'isCluster' | 'isPublishing'>;
+
 /** The inputs of a diagnosis that are not in a node's record. */
 export interface SiteState {
   readonly claims: ReadonlyMap<string, NameClaim>;
@@ -30,8 +34,9 @@ export interface SiteState {
   /** Returns true if the node's inputs have changed since its stored assessment. */
   awaitsAssessment?(record: NodeRecord): boolean;
   readonly areProfilesInvalid: boolean;
-  /** True if the profiles come from published revisions instead of files. */
-  readonly isPublishing?: boolean;
+  readonly traits?: SiteTraits | undefined;
+  /** True while the helper's circuit breaker is open. */
+  readonly isHelperFailing?: boolean | undefined;
   /** True if the site publishes its profiles, and has no revision in use. */
   readonly lacksRevision?: boolean;
   readonly isEnrolmentClosed: boolean;
@@ -53,10 +58,11 @@ export interface Occurrence {
   readonly details?: string | undefined;
   readonly reason?: string | undefined;
   readonly since?: number | undefined;
+  readonly nodeKey?: string | undefined;
   /** Precedes the rule's advice. */
-  readonly remedy?: string | undefined;
+  readonly remedy?: Advice | undefined;
   /** These replace the rule's own. */
-  readonly advice?: string | undefined;
+  readonly advice?: Advice | undefined;
   readonly health?: Health | undefined;
 }
 

@@ -1,8 +1,8 @@
 // Detects the findings about a confirmed node's updates.
 
-import { cutOffPrefix, upgradeFailedPrefix } from '../../../shared/model/activation-failure.js';
+import { only, type Step, step } from '../../../shared/model/advice.js';
 import { describeProgress } from '../../../shared/model/agent-upgrade.js';
-import { isCallHome } from '../../../shared/model/route.js';
+import { causes } from '../../../shared/model/causes.js';
 import { activeDownload, currentFallback, isProving } from '../model/agent-upgrade.js';
 import { currentInstallation } from '../model/credential-lifetime.js';
 import { lastFailedUpdate, unansweredUpdate } from '../model/failed-update.js';
@@ -12,40 +12,33 @@ import {
   lastDeliveredRun,
   type MissedUpdate,
   type NodeRecord,
+  type RecordedUpdate,
 } from '../model/node-record.js';
-import { colon, formatTimestamp } from './format.js';
-import { adviceFor, updateAdvice } from './remediation.js';
+import { explain } from './circumstances.js';
+import { formatTimestamp } from './format.js';
 import type { Detected, Occurrence, Subject } from './subject.js';
 
 /** The part of an update or a renewal that describes its failure. */
-export interface Failure {
-  readonly runId: string;
-  readonly since: number;
-  readonly reason: string;
-  readonly message: string;
-}
+export type Failure = Pick<RecordedUpdate, 'runId' | 'since' | 'reason' | 'failureCause' | 'message'>;
+
+export const retry: Step = step('UPDATE', 'Then run "slipway update NAME"');
+export const retryWithForce: Step = step('UPDATE', 'Then run "slipway update NAME --force"');
+const waitLonger = only(
+  'CALLS_HOME',
+  'If it has no open stream, set --wait to three times its check-in interval',
+);
 
 const filesAfter: ReadonlyMap<string, string> = new Map([
   ['ACTIVATION_FAILED', 'It rolled back and has its old files'],
-  ['ROLLBACK_FAILED', 'The rollback failed too, so it may not have its old files'],
+  ['ROLLBACK_FAILED', 'It may not have its old files'],
 ]);
 
 /** @param action completes "could not" */
-export function describeFailure(record: NodeRecord, failure: Failure, action: string): Occurrence {
-  const { runId, since, reason, message } = failure;
-  const remedy = remedyFor(record, failure);
-  const cause = `could not ${action}${colon(reason)}. ${describeFiles(record, runId, reason, since)}`;
-  return { cause, details: message, reason, since, remedy };
-}
-
-function remedyFor({ address }: NodeRecord, { reason, message }: Failure): string | undefined {
-  if (reason === 'UNREACHABLE' && isCallHome(address))
-    return 'Check that the agent is running. If it has no open stream, set --wait to three times its check-in interval';
-  if (message.startsWith(cutOffPrefix))
-    return 'Unless discovery was down, fix or revert the change that cut the node off, such as a firewall rule or a route';
-  if (message.startsWith(upgradeFailedPrefix))
-    return "Correct agent_release, or the cause on the archive's server or on the node";
-  return updateAdvice.get(reason) ?? adviceFor(reason);
+export function describeFailure(subject: Subject, failure: Failure, action: string): Occurrence {
+  const { runId, since, reason, failureCause, message } = failure;
+  const { cause, remedy } = explain(subject, `could not ${action}`, reason, failureCause);
+  const files = describeFiles(subject.record, runId, reason, since);
+  return { cause: `${cause}. ${files}`, details: message, reason, since, remedy };
 }
 
 function describeFiles(
@@ -66,7 +59,7 @@ export function rollbackFailed({ record }: Subject): Detected {
   const reason = 'ROLLBACK_FAILED';
   if (state !== 'CONFIRMED') {
     if (state === 'SHUT_DOWN' || record.reason !== reason) return undefined;
-    const advice = `${adviceFor(reason)}. Then run "slipway provision NAME"`;
+    const advice = [causes[reason].remedy, step('RUN', 'Then run "slipway provision NAME"')];
     return { cause: 'could not roll back its configuration', details: record.message, reason, advice };
   }
   const attempt = [update, renewal].find((each) => each?.reason === reason);
@@ -98,28 +91,31 @@ export function updateFailed(subject: Subject): Detected {
   // After a fix or a revert, no update may follow that would clear the failure.
   if (record.assessment?.supersedes === failure.runId) return undefined;
   if (!failure.force && record.profile && record.assessment?.condition === 'CURRENT') return undefined;
-  const occurrence = describeFailure(record, failure, 'be updated');
-  if (rollbackFailed(subject) !== undefined)
-    return { ...occurrence, remedy: undefined, advice: 'Follow the advice for ROLLBACK_FAILED' };
+  const occurrence = describeFailure(subject, failure, 'be updated');
   // An update without --force sends nothing after a revert, which would leave the workload down.
   const needsForce = failure.force || failure.reason === 'ROLLBACK_FAILED';
   return { ...occurrence, advice: needsForce ? retryWithForce : undefined };
 }
-
-const retryWithForce = 'Then run "slipway update NAME --force"';
 
 export function agentFellBack({ record }: Subject): Detected {
   const fallback = currentFallback(record);
   if (fallback === undefined || isOpen(record.update)) return undefined;
   // A node keeps a downloaded agent when its profile drops the release, and is then not outdated after a fallback.
   const advice = isUpToDate(record.assessment)
-    ? 'Find the cause in the log of the node\'s agent. Set agent_release unless the previous agent is to stay. Then run "slipway update NAME --force"'
+    ? [
+        step(
+          'EDIT',
+          "Find the cause in the log of the node's agent. Set agent_release unless the previous agent is to stay",
+        ),
+        retryWithForce,
+      ]
     : undefined;
   const cause = 'fell back to its previous agent. It has the new files';
   return { cause, details: fallback.message, reason: 'ACTIVATION_FAILED', since: fallback.since, advice };
 }
 
-export function updateMissed({ record, site }: Subject): Detected {
+export function updateMissed(subject: Subject): Detected {
+  const { record, site } = subject;
   const { identity, update } = record;
   if (update?.state === 'PENDING' || update?.state === 'SENT') return undefined;
   const absent = site.missedUpdates.get(identity);
@@ -129,22 +125,25 @@ export function updateMissed({ record, site }: Subject): Detected {
   if (missed === undefined) {
     if (!isUnreached || !needsUpdate(record, update.force, update.since)) return undefined;
     return {
-      ...describeFailure(record, update, 'be updated'),
-      advice: update.force ? retryWithForce : undefined,
+      ...describeFailure(subject, update, 'be updated'),
+      advice: [update.force ? retryWithForce : retry, waitLonger],
     };
   }
-  const cause = `was absent, and missed the update of rollout ${missed.rollout}`;
+  const found = {
+    cause: 'was absent, and missed an update',
+    details: `rollout ${missed.rollout}`,
+    reason,
+    since: missed.at,
+  };
   const until = missed === absent ? absent.catchUpUntil : undefined;
   if (until === undefined)
     return {
-      cause,
-      reason,
-      since: missed.at,
+      ...found,
       remedy: 'Check that the node is running',
       advice: missed.force ? retryWithForce : undefined,
     };
   const advice = `Start the node, or restore its connection. If it checks in by ${formatTimestamp(until)}, it receives the update, unless its content has changed. If the machine is gone for good, run "slipway identity retire NAME"`;
-  return { cause, reason, since: missed.at, advice };
+  return { ...found, advice };
 }
 
 /** Returns false once the node has a later result, or no longer needs an update. */
@@ -185,7 +184,7 @@ export function updateWaiting({ record, site, now }: Subject): Detected {
   const rollout = isOpen(update) ? undefined : site.queuedIn(identity);
   if (rollout === undefined) return undefined;
   return {
-    cause: `waits for its turn in rollout ${rollout}`,
+    cause: 'waits for its turn in a rollout',
     advice: `Wait. "slipway rollout show ${rollout}" shows what the rollout waits for`,
   };
 }

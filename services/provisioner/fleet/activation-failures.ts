@@ -31,7 +31,7 @@ export function handleActivationFailure(
 ): void {
   const { identity, bootId } = node;
   if (activationFailure === undefined) return;
-  const { runId, message } = activationFailure;
+  const { runId, cause, message } = activationFailure;
   const record = recordOf(identity);
   const run = findRun(record, runId);
   // Sightings repeat the failure, and a node can name any run.
@@ -39,7 +39,7 @@ export function handleActivationFailure(
   const failuresInRow = (record?.rollbacks?.count ?? 0) + 1;
   const isRetried = host !== undefined && hasNewerRun(host, runId, bootId);
   const backoffMs = isRetried ? undefined : activationBackoffMs(failuresInRow, policy(), random);
-  sink.publish({ type: 'ACTIVATION_FAILED', identity, runId, message, failuresInRow, backoffMs });
+  sink.publish({ type: 'ACTIVATION_FAILED', identity, runId, cause, message, failuresInRow, backoffMs });
   if (host === undefined || backoffMs === undefined) return;
   switch (host.state.kind) {
     case 'RUNNING':

@@ -32,32 +32,32 @@ describe('after a run', () => {
     ['SHUT_DOWN is held', { kind: 'SHUT_DOWN', message: '' }, { state: 'HELD', ms: 45_000 }],
     [
       'DEFERRED is released',
-      { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: undefined },
+      { kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: undefined },
       { state: 'RELEASED' },
     ],
     [
       'DEFERRED with a zero delay is released, which avoids a busy loop',
-      { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 0 },
+      { kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: 0 },
       { state: 'RELEASED' },
     ],
     [
       'DEFERRED backs off for the requested time',
-      { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 90_000 },
+      { kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: 90_000 },
       { state: 'BACKING_OFF', ms: 90_000 },
     ],
     [
       'DEFERRED backs off for a day at most',
-      { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 1e12 },
+      { kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: 1e12 },
       { state: 'BACKING_OFF', ms: 86_400_000 },
     ],
     [
       'DEFERRED by the node is released',
-      { kind: 'DEFERRED', by: 'NODE', message: '', retryAfterMs: undefined },
+      { kind: 'DEFERRED', cause: 'NODE_DEFERRED', message: '', retryAfterMs: undefined },
       { state: 'RELEASED' },
     ],
     [
       'DEFERRED by the node backs off for the requested time',
-      { kind: 'DEFERRED', by: 'NODE', message: '', retryAfterMs: 90_000 },
+      { kind: 'DEFERRED', cause: 'NODE_DEFERRED', message: '', retryAfterMs: 90_000 },
       { state: 'BACKING_OFF', ms: 90_000 },
     ],
     ['UPGRADED is released', { kind: 'UPGRADED', from: '1', to: '2' }, { state: 'RELEASED' }],
@@ -143,19 +143,34 @@ describe('after consecutive failures', () => {
   });
 
   it('a host deferred by its node is released twice and then backs off', () => {
-    const deferred: Outcome = { kind: 'DEFERRED', by: 'NODE', message: '', retryAfterMs: undefined };
+    const deferred: Outcome = {
+      kind: 'DEFERRED',
+      cause: 'NODE_DEFERRED',
+      message: '',
+      retryAfterMs: undefined,
+    };
     expect(nextAfter(deferred, { failuresInRow: 2 })).toEqual({ state: 'RELEASED' });
     expect(nextAfter(deferred, { failuresInRow: 3 })).toEqual({ state: 'BACKING_OFF', ms: 120_000 });
   });
 
   it('the delay is the longer of the backoff and the time that the node requested', () => {
-    const deferred: Outcome = { kind: 'DEFERRED', by: 'NODE', message: '', retryAfterMs: 150_000 };
+    const deferred: Outcome = {
+      kind: 'DEFERRED',
+      cause: 'NODE_DEFERRED',
+      message: '',
+      retryAfterMs: 150_000,
+    };
     expect(nextAfter(deferred, { failuresInRow: 3 })).toEqual({ state: 'BACKING_OFF', ms: 150_000 });
     expect(nextAfter(deferred, { failuresInRow: 4 })).toEqual({ state: 'BACKING_OFF', ms: 240_000 });
   });
 
   it('a deferral by the helper adds no backoff', () => {
-    const deferred: Outcome = { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: undefined };
+    const deferred: Outcome = {
+      kind: 'DEFERRED',
+      cause: 'HELPER_DEFERRED',
+      message: '',
+      retryAfterMs: undefined,
+    };
     expect(nextAfter(deferred, { failuresInRow: 9 })).toEqual({ state: 'RELEASED' });
   });
 
@@ -176,10 +191,14 @@ describe('the failure streak', () => {
     ['UPGRADE_FAILED', { kind: 'UPGRADE_FAILED', reason: 'UPGRADE_LOOP', message: '' }, 'ADDS'],
     [
       'DEFERRED by the helper',
-      { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: undefined },
+      { kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: undefined },
       'ENDS',
     ],
-    ['DEFERRED by the node', { kind: 'DEFERRED', by: 'NODE', message: '', retryAfterMs: 9_000 }, 'ADDS'],
+    [
+      'DEFERRED by the node',
+      { kind: 'DEFERRED', cause: 'NODE_DEFERRED', message: '', retryAfterMs: 9_000 },
+      'ADDS',
+    ],
     ['SKIPPED_STALE', { kind: 'SKIPPED_STALE', message: '' }, 'KEEPS'],
     ['CANCELLED', { kind: 'CANCELLED', cause: 'PAUSED' }, 'KEEPS'],
     ['SUPERSEDED by a fence', { kind: 'SUPERSEDED', by: 'FENCE', message: '' }, 'KEEPS'],

@@ -2,6 +2,7 @@
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import type { Random } from '../../../shared/async/random.js';
+import { deferrals } from '../../../shared/model/causes.js';
 import { loopThreshold } from '../model/node-past.js';
 import { maxDeferralMs, type Outcome } from '../model/outcome.js';
 
@@ -12,10 +13,12 @@ export function streakEffect(outcome: Outcome): 'ADDS' | 'ENDS' | 'KEEPS' {
     case 'UPGRADED':
     case 'SHUT_DOWN':
       return 'ENDS';
-    case 'DEFERRED':
-      if (outcome.by === 'SIGNER' || outcome.by === 'DOWNLOAD') return 'KEEPS';
+    case 'DEFERRED': {
+      const { deferredBy } = deferrals[outcome.cause];
+      if (deferredBy === 'SIGNER' || deferredBy === 'DOWNLOAD') return 'KEEPS';
       // Otherwise a node that always claims to be shutting down would be run at every sighting.
-      return outcome.by === 'NODE' ? 'ADDS' : 'ENDS';
+      return deferredBy === 'NODE' ? 'ADDS' : 'ENDS';
+    }
     case 'FAILED':
     case 'REFUSED':
     case 'UPGRADE_FAILED':
@@ -70,7 +73,8 @@ export function afterRun(
       return { state: 'HELD', ms: policy.holdMs };
     case 'DEFERRED': {
       const requestedMs = Math.min(outcome.retryAfterMs ?? 0, maxDeferralMs);
-      const backoffState = outcome.by === 'NODE' ? backoffAfterFailures(history, policy, random) : undefined;
+      const backoffState =
+        outcome.cause === 'NODE_DEFERRED' ? backoffAfterFailures(history, policy, random) : undefined;
       const ms = Math.max(requestedMs, backoffState?.ms ?? 0);
       return ms > 0 ? { state: 'BACKING_OFF', ms } : { state: 'RELEASED' };
     }

@@ -55,7 +55,10 @@ describe('a failing host', () => {
         certificateSha256: '',
         inventory: { value: inventory, fetchedAt: 0 },
       };
-      await harness.end({ kind: 'DEFERRED', by: 'HELPER', message: 'later', retryAfterMs }, fetched);
+      await harness.end(
+        { kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: 'later', retryAfterMs },
+        fetched,
+      );
       await harness.clock.advance(retryAfterMs - 1);
       harness.fleet.handle(sighted('a'));
       await harness.clock.advance(1);
@@ -72,7 +75,12 @@ describe('a failing host', () => {
     const harness = new FleetHarness();
     const { fleet } = harness;
     fleet.handle(sighted('a'));
-    await harness.end({ kind: 'DEFERRED', by: 'HELPER', message: 'later', retryAfterMs: 10 * intervalMs });
+    await harness.end({
+      kind: 'DEFERRED',
+      cause: 'HELPER_DEFERRED',
+      message: 'later',
+      retryAfterMs: 10 * intervalMs,
+    });
     await harness.clock.advance(10 * intervalMs);
     expect(harness.runs.all).toHaveLength(1);
     expect(harness.sink.of('HOST_RELEASED')).toMatchObject([{ identity: 'a', cause: 'NOT_SIGHTED' }]);
@@ -83,7 +91,12 @@ describe('a failing host', () => {
     const { fleet } = harness;
     for (const name of ['a', 'b']) {
       fleet.handle(sighted(name));
-      await harness.end({ kind: 'DEFERRED', by: 'HELPER', message: 'later', retryAfterMs: intervalMs });
+      await harness.end({
+        kind: 'DEFERRED',
+        cause: 'HELPER_DEFERRED',
+        message: 'later',
+        retryAfterMs: intervalMs,
+      });
     }
     fleet.handle(gone('a'));
     fleet.handle(sighted('b', 2));
@@ -99,7 +112,12 @@ describe('a node that always claims to be shutting down', () => {
     const harness = new FleetHarness();
     for (let times = 0; times < 3; times++) {
       harness.fleet.handle(sighted('a'));
-      await harness.end({ kind: 'DEFERRED', by: 'NODE', message: 'stopping', retryAfterMs: undefined });
+      await harness.end({
+        kind: 'DEFERRED',
+        cause: 'NODE_DEFERRED',
+        message: 'stopping',
+        retryAfterMs: undefined,
+      });
     }
     expect(harness.sink.of('RUN_FINISHED').map(({ nextState }) => nextState)).toEqual([
       'RELEASED',

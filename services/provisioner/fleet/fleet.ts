@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
+import { findCause } from '../../../shared/model/causes.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
 import type { EventSink, ReleaseCause } from '../model/event.js';
 import type { HostEvent } from '../model/node-event.js';
@@ -148,10 +149,9 @@ export class Fleet {
 
   /** Ends the backoff of the hosts that were refused or whose profile failed, because the result may now differ. */
   profilesChanged(): void {
-    const reasons = ['NODE_REFUSED', 'PROFILE_FAILED', 'SECRET_MISSING'];
     for (const host of [...this.#hosts.from('')]) {
-      const reason = this.#recordOf(host.identity)?.reason ?? '';
-      if (host.state.kind === 'BACKING_OFF' && reasons.includes(reason)) this.#enqueuer.endBackoff(host);
+      const cause = findCause(this.#recordOf(host.identity)?.reason);
+      if (host.state.kind === 'BACKING_OFF' && cause?.endsWithEdit) this.#enqueuer.endBackoff(host);
     }
   }
 

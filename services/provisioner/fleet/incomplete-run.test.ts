@@ -55,7 +55,12 @@ describe('a node that a run configured and could not restart', () => {
     await failAfterConfigure(harness);
     const later = await failAfterConfigure(harness);
     harness.intake.handle(sighted('a'));
-    await harness.end({ kind: 'DEFERRED', by: 'HELPER', message: 'later', retryAfterMs: undefined });
+    await harness.end({
+      kind: 'DEFERRED',
+      cause: 'HELPER_DEFERRED',
+      message: 'later',
+      retryAfterMs: undefined,
+    });
     harness.intake.handle(sighted('a'));
     expect(harness.runs.last.task.incompleteRun).toBe(later);
   });

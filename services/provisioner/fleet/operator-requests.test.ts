@@ -32,7 +32,7 @@ async function inState(state: HostState): Promise<FleetHarness> {
   harness.intake.handle(sighted('a'));
   if (state === 'HELD') await harness.end(provisioned);
   if (state === 'BACKING_OFF') {
-    await harness.end({ kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 3_600_000 });
+    await harness.end({ kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: 3_600_000 });
   }
   expect(harness.fleet.hostReader.get(a)?.state).toBe(state);
   return harness;
@@ -159,7 +159,7 @@ describe('a provision request is rejected', () => {
   it('if the queue is full, without changing or dropping any host', async () => {
     const harness = new FleetHarness({ queueLimit: 1 });
     harness.intake.handle(sighted('a'));
-    await harness.end({ kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 3_600_000 });
+    await harness.end({ kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: 3_600_000 });
     harness.intake.handle(sighted('busy'));
     harness.intake.handle(sighted('b'));
     expect(harness.fleet.requests.provision(request())).toBe('QUEUE_FULL');
@@ -184,7 +184,7 @@ describe('an operator-supplied address', () => {
     await harness.end({ kind: 'CANCELLED', cause: 'PAUSED' });
     harness.intake.handle(sighted('a'));
     expect(harness.runs.last.task.node.address).toBe(elsewhere.address);
-    await harness.end({ kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 60_000 });
+    await harness.end({ kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: 60_000 });
     harness.intake.handle(sighted('a'));
     expect(harness.fleet.hostReader.get(a)?.node.address).toBe(node('a').address);
   });

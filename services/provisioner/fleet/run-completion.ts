@@ -94,6 +94,7 @@ export class RunCompletionHandler {
       runId,
       outcome: outcome.kind,
       reason: 'reason' in outcome ? outcome.reason : '',
+      cause: causeOf(result),
       message: messageOf(outcome, incompleteRun),
       durationMs,
       nextState: next.state,
@@ -173,4 +174,9 @@ function provisionedMessage(unsettled: boolean, incompleteRun: RecordedRun | und
     messages.push(`run ${incompleteRun.runId} had ${configured} it and could not restart it`);
   }
   return messages.join('; ');
+}
+
+function causeOf({ outcome, profile }: RunResult): string | undefined {
+  if (outcome.kind === 'REFUSED') return profile ? 'PROFILE_REFUSED' : 'HELPER_REFUSED';
+  return outcome.kind === 'DEFERRED' ? outcome.cause : undefined;
 }

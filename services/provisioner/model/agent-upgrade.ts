@@ -17,7 +17,6 @@ import { type AgentFallback, isOpen, type NodeRecord, type RecordedUpdate } from
 export const downloadSilenceMs = 3 * downloadReportMs;
 /** By then a new agent is proven, or the previous one has reported. */
 const maxProvingMs = (maxFailedStarts + 2) * provingMs;
-const downloadPrefix = 'the node is downloading its agent: ';
 
 /** Returns true if an unsent update has had to wait for a download. Renewals then go first. */
 export function yieldsToRenewals(update: RecordedUpdate | undefined): boolean {
@@ -56,12 +55,7 @@ export function sendDeadline({ deadline, since, download }: RecordedUpdate): num
 
 /** Returns the message of a provisioning run that a download has deferred. */
 export function downloadDeferral(progress: DownloadProgress): string {
-  return downloadPrefix + describeProgress(progress);
-}
-
-/** Recognises a {@link downloadDeferral}. */
-export function isDownloadDeferral(message = ''): boolean {
-  return message.startsWith(downloadPrefix);
+  return `the node is downloading its agent: ${describeProgress(progress)}`;
 }
 
 /** Separates the agent's link, which shows that the node does not run its release, from the local edits. */

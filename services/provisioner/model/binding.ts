@@ -177,7 +177,7 @@ export type Rejection = Extract<Outcome, { kind: 'FAILED' | 'DEFERRED' }>;
 
 export const proofOutdated: Rejection = {
   kind: 'DEFERRED',
-  by: 'ENROLMENT',
+  cause: 'PROOF_OUTDATED',
   message: "the name's join rule or its row in attestation.tpm changed during the run",
   retryAfterMs: 1_000,
 };

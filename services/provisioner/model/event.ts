@@ -1,6 +1,7 @@
 // Defines the provisioning events. Log lines, metrics and the event log are derived from them. Property names
 // become log field names, so they must not change.
 
+import type { ActivationCause } from '../../../shared/model/activation-failure.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { CredentialId } from '../../../shared/model/installation.js';
 import type { BindingChange } from './binding.js';
@@ -159,6 +160,8 @@ type EventDetails =
       readonly outcome: OutcomeKind;
       /** Empty for outcomes other than FAILED and UPGRADE_FAILED. */
       readonly reason: FailureReason | UpgradeFailureReason | RefusalReason | '';
+      /** Set for a deferral and a refusal. */
+      readonly cause?: string | undefined;
       readonly message: string;
       readonly durationMs: number;
       readonly nextState: NextState;
@@ -226,6 +229,7 @@ type EventDetails =
       readonly type: 'ACTIVATION_FAILED';
       readonly identity: Identity;
       readonly runId: RunId;
+      readonly cause?: ActivationCause | undefined;
       /** The node's summary line and hook output; untrusted. */
       readonly message: string;
       /** Consecutive activation failures, including this one. */
@@ -301,7 +305,11 @@ type EventDetails =
       /** All that the node now has. */
       readonly certificates?: readonly IssuedCertificate[] | undefined;
     })
-  | (UpdateEvent<'UPDATE_FAILED'> & { readonly reason: string; readonly message: string })
+  | (UpdateEvent<'UPDATE_FAILED'> & {
+      readonly reason: string;
+      readonly cause?: ActivationCause | undefined;
+      readonly message: string;
+    })
   | {
       readonly type: 'ROLLOUT_COMMAND';
       readonly action: 'START' | 'STOP' | 'RESUME' | 'CANCEL_MISSED';

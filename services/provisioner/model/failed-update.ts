@@ -1,10 +1,7 @@
 // Finds in a node's record the update that has failed, and whether the node ever answered it.
 
-import { isWithdrawn } from '../../../shared/model/withdrawn-update.js';
+import { findCause, isWithdrawn } from '../../../shared/model/causes.js';
 import type { NodeRecord, RecordedUpdate } from './node-record.js';
-
-/** These failures show that a later update reached the node. */
-const reasonsAfterDelivery = ['ACTIVATION_FAILED', 'ROLLBACK_FAILED', 'CONFIRMATION_MISSED'];
 
 /** Returns the last failed update, unless a later one has succeeded. An attempt that never reached the node is ignored. */
 export function lastFailedUpdate(record: NodeRecord): RecordedUpdate | undefined {
@@ -20,7 +17,7 @@ function replacesEarlierFailure(record: NodeRecord): boolean {
   const { update, earlierFailure } = record;
   if (update?.state !== 'FAILED' || isWithdrawn(update.reason) || update.reason === 'UNREACHABLE')
     return false;
-  return !isUnanswered(record, earlierFailure) || reasonsAfterDelivery.includes(update.reason);
+  return !isUnanswered(record, earlierFailure) || findCause(update.reason)?.isAfterDelivery === true;
 }
 
 function isUnanswered({ checkIn }: NodeRecord, failure: RecordedUpdate | undefined): boolean {

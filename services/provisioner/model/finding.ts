@@ -19,6 +19,7 @@ export interface Finding<Code extends string = string> {
   readonly reason: string;
   /** Unix milliseconds. */
   readonly since: number | undefined;
+  readonly nodeKey?: string | undefined;
 }
 
 export interface Diagnosis<Code extends string = string> {

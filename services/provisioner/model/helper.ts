@@ -89,6 +89,8 @@ export interface HelperReply {
   readonly filesIgnored?: true;
   /** Set if the helper was not called. See ProfileReply. */
   readonly profile?: { readonly name: string; readonly revision: string };
+  /** Set if the reply defers the node because nothing can configure it. */
+  readonly deferralCause?: 'NO_PROFILE' | 'NO_REVISION';
   /** Set if a profile has inserted secrets. */
   readonly secrets?: SecretUse;
   /** At most 24 h; undefined if the helper did not set it. */

@@ -53,7 +53,11 @@ describe('a run that configures its node but does not see it restart', () => {
     const harness = new RunHarness();
     harness.node.fault('restart', refusal('STOPPING'));
     expect(await harness.run()).toMatchObject({
-      outcome: { kind: 'DEFERRED', by: 'NODE', message: expect.stringContaining('configured, but') },
+      outcome: {
+        kind: 'DEFERRED',
+        cause: 'NODE_DEFERRED',
+        message: expect.stringContaining('configured, but'),
+      },
       incomplete: 'CONFIGURED',
     });
   });

@@ -53,16 +53,8 @@ export interface JoinPolicy {
   accepts(identity: Identity, join: VerifiedJoin): boolean;
 }
 
-/** A deferred run has no reason, so its record is recognised by this text, which must therefore not change. */
-const outagePrefix = 'waiting for the JWT issuer: ';
-
 export function issuerUnavailable(why: string): JoinFailure {
-  return { reason: 'ISSUER_UNAVAILABLE', message: outagePrefix + why };
-}
-
-/** Returns the cause in a message of {@link issuerUnavailable}, or undefined for any other message. */
-export function issuerOutageOf(message = ''): string | undefined {
-  return message.startsWith(outagePrefix) ? message.slice(outagePrefix.length) : undefined;
+  return { reason: 'ISSUER_UNAVAILABLE', message: `waiting for the JWT issuer: ${why}` };
 }
 
 /** Returns true if an issuer's keys cannot be replaced on their way from the URL. */

@@ -152,7 +152,7 @@ describe.each([
   { wait: 'a hold', outcome: provisioned, state: 'HELD' },
   {
     wait: 'a deferral',
-    outcome: { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 60_000 },
+    outcome: { kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: 60_000 },
     state: 'BACKING_OFF',
   },
 ] as const)('$wait after a takeover', ({ outcome, state }) => {

@@ -1,6 +1,8 @@
 // Defines the persistent record of a node, and the filter that selects records.
 
+import type { ActivationCause } from '../../../shared/model/activation-failure.js';
 import type { DownloadProgress } from '../../../shared/model/agent-upgrade.js';
+import { findCause } from '../../../shared/model/causes.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { CredentialId, CredentialKind, Installation } from '../../../shared/model/installation.js';
@@ -8,7 +10,7 @@ import type { ReleaseCause, StepName, StopAction, UpdateRequest } from './event.
 import type { IncompleteState } from './incomplete-run.js';
 import type { IssuedCertificate } from './issued-certificate.js';
 import type { NodeSource } from './node-event.js';
-import type { OutcomeKind } from './outcome.js';
+import { type OutcomeKind, refusalReason } from './outcome.js';
 
 export const nodeStates = [
   'WAITING',
@@ -23,9 +25,6 @@ export const nodeStates = [
 
 export type NodeState = (typeof nodeStates)[number];
 
-/** Failure reasons that records have in addition to those of runs. */
-export type RecordReason = 'CONFIRMATION_MISSED' | 'ACTIVATION_FAILED' | 'ROLLBACK_FAILED' | 'NODE_GONE';
-
 /** A run as a record keeps it. The properties from `outcome` to `configurationDigest` are set when it ends. */
 export interface RecordedRun {
   readonly runId: RunId;
@@ -37,6 +36,7 @@ export interface RecordedRun {
   readonly endedAt?: number | undefined;
   readonly durationMs?: number | undefined;
   readonly reason?: string | undefined;
+  readonly cause?: string | undefined;
   readonly message?: string | undefined;
   readonly lastStep?: StepName | undefined;
   readonly unsettled?: boolean | undefined;
@@ -45,6 +45,7 @@ export interface RecordedRun {
   readonly configurationDigest?: string | undefined;
   readonly confirmation?: 'CONFIRMED' | 'MISSED' | 'ACTIVATION_FAILED' | undefined;
   readonly confirmationAt?: number | undefined;
+  readonly activationCause?: ActivationCause | undefined;
   readonly activationMessage?: string | undefined;
 }
 
@@ -63,6 +64,7 @@ export interface RecordedUpdate extends UpdateRequest {
   readonly unprovenSince?: number | undefined;
   /** Empty unless the state is FAILED. */
   readonly reason: string;
+  readonly failureCause?: ActivationCause | undefined;
   readonly message: string;
 }
 
@@ -142,7 +144,8 @@ export interface MissedUpdate {
 }
 
 /** The last failed renewal that included a credential. */
-export interface RenewalFailure extends Pick<RecordedUpdate, 'runId' | 'since' | 'reason' | 'message'> {
+export interface RenewalFailure
+  extends Pick<RecordedUpdate, 'runId' | 'since' | 'reason' | 'failureCause' | 'message'> {
   readonly kind: CredentialKind;
   readonly name?: string | undefined;
   /** How often the credential has failed alone. At 0, another credential may have been the cause. */
@@ -185,6 +188,8 @@ export interface NodeRecord {
   readonly updatedAt: number;
   /** Why the last attempt failed; empty if it did not. It stays set while the node is retried. */
   readonly reason: string;
+  /** A more exact code. It applies only if it refines `reason`; see `findCause`. */
+  readonly cause?: string | undefined;
   readonly message: string;
   /** The latest run. */
   readonly run?: RecordedRun | undefined;
@@ -282,6 +287,7 @@ export interface NodeRecord {
   readonly loop?: { readonly times: number; readonly withinMs: number } | undefined;
   /** Set while the name is retired. The state is then SHUT_DOWN, which every release knows. */
   readonly retiredAt?: number | undefined;
+  readonly retiredBy?: string | undefined;
   /** From the last ephemeral token that claimed the name. It applies only while the name has no binding. */
   readonly ephemeralMs?: number | undefined;
   /** The silence of an ephemeral node so far. It is void once the event log has another ID. */
@@ -318,12 +324,17 @@ export function isOpen(update: RecordedUpdate | undefined): update is RecordedUp
 
 /** Returns true if a renewal that failed for this reason would have failed for any of the node's credentials. */
 export function concernsWholeNode(reason: string | undefined): boolean {
-  return reason === 'UNREACHABLE' || reason === 'CANCELLED' || reason === 'NODE_REFUSED';
+  return findCause(reason)?.renewal === 'WHOLE_NODE';
 }
 
 /** Returns true if the node could not activate a renewal. Its agent then requests none for a while. */
 export function failedOnNode(failure: RenewalFailure | undefined): boolean {
-  return failure?.reason === 'ACTIVATION_FAILED' || failure?.reason === 'ROLLBACK_FAILED';
+  return findCause(failure?.reason)?.renewal === 'ON_NODE';
+}
+
+/** A refusal is the site's own decision, unless it leaves a node that once worked without a configuration. */
+export function isRefusedNewcomer({ reason, confirmed }: NodeRecord): boolean {
+  return reason === refusalReason && confirmed === undefined;
 }
 
 /** Returns the record's last run that has an outcome. */

@@ -1,5 +1,12 @@
 // Defines run outcomes and their reasons. Every run ends with exactly one outcome.
 
+import type {
+  deferrals,
+  helperFailures,
+  runFailures,
+  upgradeFailures,
+} from '../../../shared/model/causes.js';
+
 /** The longest deferral that the helper or a node can request. */
 export const maxDeferralMs = 24 * 3_600_000;
 
@@ -9,49 +16,9 @@ export const refusalReason = 'NODE_REFUSED';
 export type RefusalReason = typeof refusalReason;
 
 /** Why a run failed. Stable: operators and programs match on it. */
-export type FailureReason =
-  | 'UNREACHABLE'
-  | 'IDENTITY_MISMATCH'
-  | 'NOT_PROVISIONING'
-  | 'FEATURE_MISSING'
-  | 'PROOF_INVALID'
-  | 'SECRET_MISMATCH'
-  | 'RPC_FAILED'
-  | 'MESSAGE_TOO_LARGE'
-  | 'REPLY_INVALID'
-  | 'RUN_TIMEOUT'
-  | 'TOKEN_INVALID'
-  | 'TOKEN_REVOKED'
-  | 'IDENTITY_NOT_ALLOWED'
-  | 'TOKEN_EXHAUSTED'
-  | 'KEY_MISMATCH'
-  | 'KEY_REQUIRED'
-  | 'NODE_RETIRED'
-  | 'BINDINGS_LIMIT'
-  | 'TPM_UNAVAILABLE'
-  | 'TPM_MISMATCH'
-  | 'TPM_CERTIFICATE_INVALID'
-  | 'TPM_NOT_LISTED'
-  | 'JOIN_JWT_MISSING'
-  | 'JOIN_JWT_INVALID'
-  | 'JOIN_CLAIM_MISMATCH'
-  | 'JOIN_NAME_MISMATCH'
-  | 'JOIN_RULE_UNKNOWN'
-  | 'KEY_PROOF_INVALID'
-  | 'KEY_CHANGED'
-  | 'CSR_INVALID'
-  | 'CSR_DENIED'
-  | 'CERTIFICATE_DENIED'
-  | 'PROFILE_FAILED'
-  | 'SECRET_MISSING'
-  | 'EMPTY_CONFIGURATION'
-  | 'KEY_INVALID'
-  | 'SERVER_CLAIMS_EXPIRED'
-  | 'SIGNING_FAILED'
-  | 'FENCE_AHEAD'
-  | 'PROVISIONING_ENABLED'
-  | 'RESTARTED_UNCONFIGURED'
-  | HelperFailureReason;
+export type FailureReason = keyof typeof runFailures;
+
+export type DeferralCause = keyof typeof deferrals;
 
 /** Why an update or a renewal failed, in addition to the reasons of other runs. */
 export type UpdateFailureReason =
@@ -64,16 +31,10 @@ export type UpdateFailureReason =
   | 'CANCELLED';
 
 /** Why an upgrade that the helper requested did not happen. */
-export type UpgradeFailureReason = 'UPGRADE_REFUSED' | 'UPGRADE_RPC_FAILED' | 'UPGRADE_LOOP';
+export type UpgradeFailureReason = keyof typeof upgradeFailures;
 
 /** Why the helper did not return a usable reply. */
-export type HelperFailureReason =
-  | 'HELPER_TIMEOUT'
-  | 'HELPER_EXIT'
-  | 'HELPER_EMPTY'
-  | 'HELPER_INVALID'
-  | 'HELPER_TOO_LARGE'
-  | 'HELPER_NOT_FOUND';
+export type HelperFailureReason = keyof typeof helperFailures;
 
 /** Why a run was cancelled. */
 export type CancelCause = 'PAUSED' | 'RELEASED' | 'STOPPING' | 'BREAKER' | 'HANDOVER' | 'NO_LEASE';
@@ -96,7 +57,7 @@ export type Outcome =
   /** The helper or the node requested a later retry, optionally after `retryAfterMs`, or enrolment or the signer is not ready. */
   | {
       readonly kind: 'DEFERRED';
-      readonly by: 'HELPER' | 'NODE' | 'ENROLMENT' | 'SIGNER' | 'DOWNLOAD';
+      readonly cause: DeferralCause;
       readonly message: string;
       readonly retryAfterMs: number | undefined;
     }

@@ -45,7 +45,8 @@ async function checkProfiles(
   warn: (warning: string) => void,
 ): Promise<Problem[]> {
   try {
-    for (const warning of (await loadProfiles(files, features)).warnings) warn(warning);
+    const { warnings } = await loadProfiles(files, features, { needsSecretsDir: 'ALWAYS' });
+    for (const warning of warnings) warn(warning);
     return [];
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

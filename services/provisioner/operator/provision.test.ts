@@ -55,7 +55,7 @@ describe('provision', () => {
     harness.sight();
     await harness.request();
     await harness.request({ address });
-    await harness.end({ kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 3_600_000 });
+    await harness.end({ kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: 3_600_000 });
     await harness.request();
     expect(harness.runs.all).toHaveLength(2);
     expect(harness.node.calls).toEqual([]);

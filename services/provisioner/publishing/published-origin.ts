@@ -3,6 +3,7 @@
 import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { messageOf } from '../../../shared/errors.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { bundleSizes, loadBundle } from '../configuration/profiles/bundle.js';
 import { describeLoadError } from '../configuration/profiles/file-origin.js';
@@ -97,7 +98,7 @@ export class PublishedOrigin implements ProfileOrigin {
       return { ...loaded, secretsDirectory };
     } catch (error) {
       if (!(error instanceof ConfigError || error instanceof DamagedRevisionError)) throw error;
-      const why = `revision ${publication.id} does not load`;
+      const why = `revision ${shortRevision(publication.id)} does not load`;
       log.warn(
         { event: 'revision_unusable', revision: publication.id },
         `${why}: ${describeLoadError(error)}`,

@@ -4,7 +4,7 @@ import type { Clock } from '../../../shared/async/clock.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import { messageOf } from '../../../shared/errors.js';
-import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
+import { shortRevision, withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { PeerSettings } from '../cluster/peer-settings.js';
 import { type Bundle, loadBundle } from '../configuration/profiles/bundle.js';
@@ -196,7 +196,9 @@ export class Publisher {
 }
 
 function revisionChanged({ publications: [latest] }: History): ControlError {
-  const what = latest ? `revision ${latest.id} of ${latest.by} is now current` : 'the store was replaced';
+  const what = latest
+    ? `revision ${shortRevision(latest.id)} of ${latest.by} is now current`
+    : 'the store was replaced';
   const message = `nothing was published, because the site has changed since the comparison: ${what}; merge that change, and apply again`;
   return new ControlError('CONTENDED', 'REVISION_CHANGED', message);
 }

@@ -138,7 +138,7 @@ export function refusalOf(reply: HelperReply): Refusal {
 /** Returns the helper's deferral, if any. Only a refusal takes precedence over it. */
 export function deferralOf(reply: HelperReply): Deferral | undefined {
   if (!reply.defer) return undefined;
-  const message = helperMessage(reply) || 'the helper deferred the node';
+  const message = helperMessage(reply) || `the ${reply.profile ? 'profile' : 'helper'} deferred the node`;
   return { message, retryAfterMs: reply.retryAfterMs };
 }
 

@@ -219,7 +219,12 @@ describe('the helper', () => {
     const harness = new RunHarness();
     harness.helper.replies({ defer: true, shutdown: true, msg: 'not yet', retryAfterMs: 90_000 });
     const { outcome } = await harness.run();
-    expect(outcome).toEqual({ kind: 'DEFERRED', by: 'HELPER', message: 'not yet', retryAfterMs: 90_000 });
+    expect(outcome).toEqual({
+      kind: 'DEFERRED',
+      cause: 'HELPER_DEFERRED',
+      message: 'not yet',
+      retryAfterMs: 90_000,
+    });
     expect(harness.node.count('shutdown')).toBe(0);
   });
 

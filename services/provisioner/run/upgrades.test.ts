@@ -182,7 +182,7 @@ describe('an upgrade that fails', () => {
           status('UNAUTHENTICATED', { reason: 'PROOF_INVALID' }),
           { kind: 'FAILED', reason: 'PROOF_INVALID' },
         ],
-        ['about to stop', precondition('STOPPING'), { kind: 'DEFERRED', by: 'NODE' }],
+        ['about to stop', precondition('STOPPING'), { kind: 'DEFERRED', cause: 'NODE_DEFERRED' }],
         ['rebooted', precondition('REBOOTED'), { kind: 'SUPERSEDED', by: 'BOOT' }],
         ['another boot', anotherCertificate, { kind: 'SUPERSEDED', by: 'BOOT' }],
         [
@@ -193,7 +193,7 @@ describe('an upgrade that fails', () => {
         [
           'requesting a long delay',
           status('UNAVAILABLE', { retryAfterMs: 60_000 }),
-          { kind: 'DEFERRED', by: 'NODE', retryAfterMs: 60_000 },
+          { kind: 'DEFERRED', cause: 'NODE_DEFERRED', retryAfterMs: 60_000 },
         ],
       ])(
         '%s: ends the run with the matching outcome and configures nothing',

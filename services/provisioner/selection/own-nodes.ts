@@ -5,23 +5,17 @@ import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import type { DataTable } from '../configuration/profiles/data-table.js';
-import type { ProfileSource } from '../configuration/profiles/profile-source.js';
+import { maxReloadWaitMs, type ProfileSource } from '../configuration/profiles/profile-source.js';
 import type { Diagnose } from '../diagnosis/diagnose.js';
 import type { SiteWatch } from '../diagnosis/site-watch.js';
 import type { NodeRecords } from '../history/records/node-records.js';
-import type { RecordOrder, SortCursor } from '../model/node-order.js';
 import type { Assessment, NodeRecord } from '../model/node-record.js';
 import type { NodeSelection } from '../model/node-selection.js';
 import { matcherOf } from '../store/local/record-filter.js';
-import { firstInOrder } from '../store/local/record-order.js';
+import type { Page, RecordPager } from '../store/local/record-order.js';
+import type { HealthCache } from './health-cache.js';
 import { rowMatcherOf } from './row-matcher.js';
 import { mergeSummaries, type Summary, summarise } from './summary.js';
-
-export interface Page {
-  readonly order: RecordOrder;
-  readonly after?: SortCursor | undefined;
-  readonly limit: number;
-}
 
 type StoredCondition = readonly [Identity, Assessment['condition']];
 
@@ -45,6 +39,8 @@ export interface Survey {
   readonly usedProfiles: readonly string[];
   readonly records: readonly NodeRecord[];
   readonly summary?: Summary | undefined;
+  /** The owner's nodes that await an assessment, whether or not they match. Members before 0.6.0 omit it. */
+  readonly unassessed?: number;
   /** The nodes among `conditions` that are being checked, or whose new condition is not in the store yet. */
   readonly stale?: readonly Identity[];
   /** Why a flush failed. */
@@ -52,43 +48,71 @@ export interface Survey {
 }
 
 export interface OwnNodesOptions {
-  readonly records: Pick<NodeRecords, 'get' | 'all' | 'partitions' | 'flush' | 'writeError'>;
+  readonly records: Pick<NodeRecords, 'get' | 'all' | 'size' | 'partitions' | 'flush' | 'writeError'>;
   readonly site: Pick<SiteWatch, 'current'>;
   readonly profiles?: Pick<ProfileSource, 'current' | 'awaitReload'> | undefined;
-  /** Waits briefly until the nodes are assessed with the current profiles. Never rejects. */
-  readonly awaitAssessments?: () => Promise<void>;
+  readonly health: Pick<HealthCache, 'current'>;
+  readonly assessor?: () => { readonly unassessed: number; settle(): Promise<void> };
   readonly clock: Clock;
 }
 
 const sliceSize = 5_000;
 const maxFlushWaitMs = 5_000;
+/** Commands before 0.6.0 ignore `unassessed`, and rely on this wait. */
+const maxSettleMs = 2_000;
 
 /** Never rejects. */
 export async function surveyOwnNodes(
   options: OwnNodesOptions,
+  pager: RecordPager,
   { selection, page, flush, conditions }: Query,
 ): Promise<Survey> {
-  const { records, site, profiles, clock } = options;
+  const { records, site, health, profiles, clock } = options;
   if (flush) return await flushOwnNodes(options);
   if (conditions) return await checkConditions(options, conditions);
-  // A command often follows an edit within a second.
-  const needsDiagnosis = selection.findings !== undefined || selection.health !== undefined;
-  if (needsDiagnosis || selection.data !== undefined) await profiles?.awaitReload();
-  if (needsDiagnosis && page?.after === undefined) await options.awaitAssessments?.();
+  if (page === undefined && selectsAll(selection)) {
+    const { summary } = await health.current();
+    return { ...emptySurvey(options, selection), summary };
+  }
+  const isEditLoaded = await awaitRecentEdit(options, { selection, page });
   const diagnose = await site.current();
   const matches = selectorOf(selection, diagnose, profiles?.current.data);
-  const survey = {
+  const survey = { ...emptySurvey(options, selection), ...(!isEditLoaded && { unassessed: records.size }) };
+  if (page !== undefined)
+    return { ...survey, records: pager.page(records, [selection, survey.partitions], page, matches) };
+  return { ...survey, summary: await summariseInSlices([...records.all()], matches, diagnose, clock.now()) };
+}
+
+export function needsDiagnosis({ findings, health }: NodeSelection): boolean {
+  return findings !== undefined || health !== undefined;
+}
+
+function selectsAll({ labels = {}, ...others }: NodeSelection): boolean {
+  return Object.keys(labels).length === 0 && Object.values(others).every((value) => value === undefined);
+}
+
+function emptySurvey({ records, profiles, assessor }: OwnNodesOptions, selection: NodeSelection): Survey {
+  return {
     partitions: records.partitions,
     revision: profiles?.current.revision ?? '',
     usedProfiles: (selection.profiles ?? []).filter((name) => hasProfile(records.all(), name)),
-  };
-  if (page !== undefined)
-    return { ...survey, records: firstInOrder(records.all(), page.order, page.after, page.limit, matches) };
-  return {
-    ...survey,
     records: [],
-    summary: await summariseInSlices([...records.all()], matches, diagnose, clock.now()),
+    unassessed: assessor?.().unassessed ?? 0,
   };
+}
+
+/** A command often follows an edit within a second. Returns false if the edit is still being loaded. */
+async function awaitRecentEdit(
+  { profiles, assessor, clock }: OwnNodesOptions,
+  { selection, page }: Query,
+): Promise<boolean> {
+  if (!needsDiagnosis(selection) && selection.data === undefined) return true;
+  const timeoutAt = clock.monotonic() + maxReloadWaitMs;
+  await profiles?.awaitReload();
+  const isLoaded = clock.monotonic() < timeoutAt;
+  if (assessor !== undefined && needsDiagnosis(selection) && page?.after === undefined)
+    await waitAtMost(clock, maxSettleMs, assessor().settle());
+  return isLoaded;
 }
 
 async function checkConditions(

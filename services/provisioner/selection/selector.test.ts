@@ -7,7 +7,8 @@ import { oneProfile } from '../../../test/support/profiles.js';
 import { parseQuery } from '../api/cluster/surveys.js';
 import { partitionCount } from '../model/partition.js';
 import { MemoryRecordStore } from '../store/local/memory-record-store.js';
-import { type Query, type Survey, surveyOwnNodes } from './own-nodes.js';
+import { HealthCache } from './health-cache.js';
+import type { Query, Survey } from './own-nodes.js';
 import { NodeSelector, type PeerFailure } from './selector.js';
 
 const partitions = Array.from({ length: partitionCount }, (_, index) => index);
@@ -33,7 +34,9 @@ function memberWith(...answers: (Survey | PeerFailure)[]) {
   const surveyPeers = vi.fn(async () => (answers.length > 1 ? answers.splice(0, 1) : answers));
   const log = { logId: 'log', sequence: 7 };
   const logPosition = () => ({ ...log });
-  const selector = new NodeSelector({ records, site: watchOf(clock), clock, surveyPeers, logPosition });
+  const site = watchOf(clock);
+  const health = new HealthCache({ records, site, clock });
+  const selector = new NodeSelector({ records, site, health, clock, surveyPeers, logPosition });
   const list = async () => {
     const result = Promise.allSettled([selector.list(selection, '', 10)]);
     await clock.advance(10_000);
@@ -118,10 +121,16 @@ it("asks the owners which listed nodes are being checked, until the store has th
   await owner.settle();
   const surveyPeers = async (query: Query) => [
     { message: 'member m runs an older release', isTooOld: true },
-    await surveyOwnNodes(owner, parseQuery(JSON.stringify(query))),
+    await owner.nodes.surveyOwnNodes(parseQuery(JSON.stringify(query))),
   ];
   const { records, log } = memberWith();
-  const selector = new NodeSelector({ ...owner, records, surveyPeers, logPosition: () => log });
+  const selector = new NodeSelector({
+    ...owner,
+    assessor: () => owner.assessor,
+    records,
+    surveyPeers,
+    logPosition: () => log,
+  });
   const stored = [...owner.records.all()];
   owner.profiles.current = await setWith('identity,x\na,2\nc,1');
   owner.evaluator.assess.mockRejectedValue(new Error('the store is down'));

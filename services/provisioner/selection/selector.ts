@@ -12,10 +12,16 @@ import type { RecordOrder, SortCursor } from '../model/node-order.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { type NodeSelection, ownerFiltersOf } from '../model/node-selection.js';
 import { partitionCount } from '../model/partition.js';
-import { firstInOrder } from '../store/local/record-order.js';
+import { firstInOrder, type Page, RecordPager } from '../store/local/record-order.js';
 import { StoreError } from '../store/log-store.js';
 import type { LogPosition, RecordCount } from '../store/node-record-store.js';
-import { type OwnNodesOptions, type Page, type Query, type Survey, surveyOwnNodes } from './own-nodes.js';
+import {
+  needsDiagnosis,
+  type OwnNodesOptions,
+  type Query,
+  type Survey,
+  surveyOwnNodes,
+} from './own-nodes.js';
 import { mergeSummaries, type Summary } from './summary.js';
 
 /** Why another member gave no survey. */
@@ -28,7 +34,7 @@ export interface PeerFailure {
 export type SurveyPeers = (query: Query, timeoutMs: number) => Promise<readonly (Survey | PeerFailure)[]>;
 
 export interface SelectorOptions extends OwnNodesOptions {
-  readonly records: OwnNodesOptions['records'] & Pick<NodeRecords, 'list' | 'listSorted' | 'count' | 'size'>;
+  readonly records: OwnNodesOptions['records'] & Pick<NodeRecords, 'list' | 'listSorted' | 'count'>;
   readonly surveyPeers?: SurveyPeers | undefined;
   /** Returns the position of the last committed event. */
   readonly logPosition: () => LogPosition;
@@ -50,6 +56,11 @@ export class SelectionError extends Error {
   }
 }
 
+/** A list or a count sets `unassessed` here if its result depends on assessments that are not complete. */
+export interface Completeness {
+  unassessed?: number;
+}
+
 interface Surveys {
   readonly surveys: readonly Survey[];
   /** Empty if the surveys cover each node exactly once. */
@@ -68,16 +79,22 @@ const movingNodes: PeerFailure = { message: 'some nodes have no owner at the mom
 /** Methods reject with a SelectionError or the store's error. */
 export class NodeSelector {
   readonly #options: SelectorOptions;
+  readonly #pager = new RecordPager();
 
   constructor(options: SelectorOptions) {
     this.#options = options;
   }
 
   /** Returns up to `limit` nodes whose identity is greater than `after`, in ascending order. */
-  list(selection: NodeSelection, after: string, limit: number): Promise<NodeRecord[]> {
+  list(
+    selection: NodeSelection,
+    after: string,
+    limit: number,
+    completeness?: Completeness,
+  ): Promise<NodeRecord[]> {
     if (ownerFiltersOf(selection).length === 0) return this.#options.records.list(selection, after, limit);
     const cursor = after === '' ? undefined : { value: after, identity: after };
-    return this.#listAtOwners(selection, { order: byIdentity, after: cursor, limit });
+    return this.#listAtOwners(selection, { order: byIdentity, after: cursor, limit }, completeness);
   }
 
   listSorted(
@@ -85,26 +102,31 @@ export class NodeSelector {
     order: RecordOrder,
     after: SortCursor | undefined,
     limit: number,
+    completeness?: Completeness,
   ): Promise<NodeRecord[]> {
     if (ownerFiltersOf(selection).length === 0)
       return this.#options.records.listSorted(selection, order, after, limit);
-    return this.#listAtOwners(selection, { order, after, limit });
+    return this.#listAtOwners(selection, { order, after, limit }, completeness);
   }
 
   /** Several counts can have the same state and reason. */
-  async count(selection: NodeSelection): Promise<readonly RecordCount[]> {
+  async count(selection: NodeSelection, completeness?: Completeness): Promise<readonly RecordCount[]> {
     if (ownerFiltersOf(selection).length === 0) return await this.#options.records.count(selection);
-    return (await this.#surveyAll({ selection })).flatMap(({ summary }) => summary?.cells ?? []);
+    return (await this.#surveyAll({ selection }, completeness)).flatMap(
+      ({ summary }) => summary?.cells ?? [],
+    );
   }
 
   /** Counts the nodes whose owners answer, and explains which are missing. */
-  async summarise(selection: NodeSelection): Promise<Summary & { readonly unavailable: string[] }> {
+  async summarise(
+    selection: NodeSelection,
+  ): Promise<Summary & Completeness & { readonly unavailable: string[] }> {
     const { surveys, gaps } =
       ownerFiltersOf(selection).length === 0
         ? await this.#survey({ selection }, this.#summaryTimeoutMs())
         : { surveys: await this.#surveyAll({ selection }), gaps: [] };
     const summary = mergeSummaries(surveys.flatMap((survey) => survey.summary ?? []));
-    return { ...summary, unavailable: gaps.map(({ message }) => message) };
+    return { ...summary, ...completenessOf(surveys), unavailable: gaps.map(({ message }) => message) };
   }
 
   /** Returns a position in the event log, once the records of all owners in the store reflect the events up to it. */
@@ -129,7 +151,7 @@ export class NodeSelector {
 
   /** Answers another member's query. Never rejects. */
   surveyOwnNodes(query: Query): Promise<Survey> {
-    return surveyOwnNodes(this.#options, query);
+    return surveyOwnNodes(this.#options, this.#pager, query);
   }
 
   /** The other members have about as many nodes as this one. */
@@ -138,18 +160,20 @@ export class NodeSelector {
     return Math.min(peerTimeoutMs.complete, peerTimeoutMs.partial + countingMs);
   }
 
-  async #listAtOwners(selection: NodeSelection, page: Page): Promise<NodeRecord[]> {
-    const surveys = await this.#surveyAll({ selection, page });
+  async #listAtOwners(
+    selection: NodeSelection,
+    page: Page,
+    completeness?: Completeness,
+  ): Promise<NodeRecord[]> {
+    const surveys = await this.#surveyAll({ selection, page }, completeness);
     return firstInOrder(
       surveys.flatMap(({ records }) => records),
-      page.order,
-      page.after,
-      page.limit,
+      page,
     );
   }
 
   /** Returns surveys that cover each node exactly once. */
-  async #surveyAll(given: Query): Promise<readonly Survey[]> {
+  async #surveyAll(given: Query, completeness: Completeness = {}): Promise<readonly Survey[]> {
     const { clock } = this.#options;
     const selection = await this.#resolve(given.selection);
     const query = { ...given, selection };
@@ -159,6 +183,7 @@ export class NodeSelector {
       const error = whyUnreliable(found, query);
       if (error === undefined) {
         this.#checkProfiles(selection, found.surveys);
+        if (needsDiagnosis(selection)) Object.assign(completeness, completenessOf(found.surveys));
         return found.surveys;
       }
       if (error.reason === 'MEMBER_TOO_OLD' || clock.monotonic() >= endsAt) throw error;
@@ -217,6 +242,11 @@ export class NodeSelector {
   #profileNames(): string[] {
     return this.#options.profiles?.current.profiles.map(({ settings }) => settings.name) ?? [];
   }
+}
+
+function completenessOf(surveys: readonly Survey[]): Completeness {
+  const unassessed = surveys.reduce((sum, survey) => sum + (survey.unassessed ?? 0), 0);
+  return unassessed === 0 ? {} : { unassessed };
 }
 
 function whyUnreliable({ surveys, gaps }: Surveys, { selection, flush }: Query): SelectionError | undefined {

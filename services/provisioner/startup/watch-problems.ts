@@ -4,7 +4,6 @@ import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { ProvisionerConfig } from '../config.js';
 import type { ProfileSource } from '../configuration/profiles/profile-source.js';
-import type { SiteWatch } from '../diagnosis/site-watch.js';
 import type { NodeRecords } from '../history/records/node-records.js';
 import type { NodeKeys } from '../identity/bindings/node-keys.js';
 import { type IssuedTokens, maxIssuedTokens } from '../identity/tokens/issued-tokens.js';
@@ -17,6 +16,7 @@ import type { StoreProbe } from '../monitoring/problems/store-probe.js';
 import type { Overview } from '../monitoring/status/overview.js';
 import type { Webhooks } from '../monitoring/webhooks/webhooks.js';
 import type { Revocations } from '../operator/revocations.js';
+import type { HealthCache } from '../selection/health-cache.js';
 import { StoreError } from '../store/log-store.js';
 import type { PresenceProbe } from '../transport/presence.js';
 import type { OpenCluster } from './open-cluster.js';
@@ -25,7 +25,7 @@ import type { Trust } from './trust.js';
 interface WatchedProvisioner {
   readonly overview: Overview;
   readonly events: EventSink;
-  readonly site: SiteWatch;
+  readonly health: HealthCache;
   readonly records: NodeRecords;
   readonly nodeKeys: NodeKeys;
   readonly issuedTokens: IssuedTokens;
@@ -74,8 +74,8 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
   void every(2_000, () => storeProbe.poll());
   void every(15_000, () => provisioner.rolloutSite.presence.poll());
   void every(60_000, () => provisioner.issuedTokens.count());
-  // A scrape of the metrics cannot wait for this.
-  void every(5_000, () => provisioner.site.current());
+  // The metrics and the problems cannot wait for this.
+  void every(5_000, () => provisioner.health.current());
   void every(5_000, () => announcer.announce());
   void every(5_000, async () => {
     announcer.observe(overview.status().problems);

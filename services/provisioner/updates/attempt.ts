@@ -1,5 +1,6 @@
 // Turns the end of one attempt at an update or a renewal into its result, and attributes a failure to the node or the site.
 
+import { deferrals } from '../../../shared/model/causes.js';
 import type { EventOf } from '../model/event.js';
 import type { Outcome } from '../model/outcome.js';
 import type { LastAttemptError, RunProgress } from '../run/progress.js';
@@ -64,7 +65,7 @@ export function expiryOf(progress: RunProgress | undefined, last: Attempt | unde
 }
 
 function siteFaultOf(outcome: Outcome, step: RunResult['lastStep']): string | undefined {
-  if (outcome.kind === 'DEFERRED' && (outcome.by === 'SIGNER' || outcome.by === 'ENROLMENT'))
+  if (outcome.kind === 'DEFERRED' && ['SIGNER', 'ENROLMENT'].includes(deferrals[outcome.cause].deferredBy))
     return outcome.message;
   if (outcome.kind === 'CANCELLED' && outcome.cause === 'NO_LEASE')
     return "the node's owner has no cluster lease";
@@ -101,6 +102,6 @@ function finishOf(outcome: Outcome, awaitsCheckIn: boolean): Finish {
 function isTransient(outcome: Outcome): boolean {
   if (outcome.kind === 'PROVISIONED') return outcome.unsettled;
   if (outcome.kind === 'FAILED') return outcome.reason === 'UNREACHABLE' || outcome.reason === 'RPC_FAILED';
-  if (outcome.kind === 'DEFERRED') return outcome.by === 'NODE' || outcome.by === 'ENROLMENT';
+  if (outcome.kind === 'DEFERRED') return ['NODE', 'ENROLMENT'].includes(deferrals[outcome.cause].deferredBy);
   return outcome.kind === 'SKIPPED_STALE' || outcome.kind === 'SUPERSEDED' || outcome.kind === 'CANCELLED';
 }

@@ -4,7 +4,6 @@
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import { activationReason } from '../../../shared/model/activation-failure.js';
-import { isFallback } from '../../../shared/model/agent-upgrade.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { newRunId } from '../../../shared/model/identity.js';
@@ -137,8 +136,7 @@ export class Updater {
     const recorded = { at, trustedCas, caStatement, intervalMs: event.node.checkInIntervalMs };
     records.update(identity, (current) => checkedIn(current, recorded, now));
     const { updateFailure } = event;
-    if (updateFailure !== undefined && isFallback(updateFailure.message))
-      this.#noteFallback(record, updateFailure);
+    if (updateFailure?.cause === 'AGENT_FELL_BACK') this.#noteFallback(record, updateFailure);
     else this.#noteRollback(record, updateFailure);
     const runId = checkIn.updateRunId ?? event.runId;
     // A replayed report may be older than the record, so it can only move the record forwards.
@@ -261,8 +259,8 @@ export class Updater {
   #noteRollback({ identity, update, renewal }: NodeRecord, failure: ActivationFailure | undefined): void {
     const run = [update, renewal].find((each) => each?.runId === failure?.runId);
     if (failure === undefined || run === undefined) return;
-    const { runId, message } = failure;
-    const reason = activationReason(message);
+    const { runId, cause, message } = failure;
+    const reason = activationReason(cause);
     // Every later report repeats the failure.
     if (run.state === 'CONFIRMED' || run.reason === reason) return;
     this.#options.events.publish({
@@ -271,6 +269,7 @@ export class Updater {
       runId,
       renewal: run === renewal,
       reason,
+      cause,
       message,
     });
     this.#settle(identity, runId);
@@ -280,7 +279,7 @@ export class Updater {
   #noteFallback(record: NodeRecord, failure: ActivationFailure): void {
     const { events, lateFailures, clock } = this.#options;
     const { identity } = record;
-    const { runId, message } = failure;
+    const { runId, cause, message } = failure;
     if (fellBack(record, failure, clock.now()) !== undefined) {
       events.publish({
         type: 'UPDATE_FAILED',
@@ -288,6 +287,7 @@ export class Updater {
         runId,
         renewal: false,
         reason: 'ACTIVATION_FAILED',
+        cause,
         message,
       });
       this.#settle(identity, runId);

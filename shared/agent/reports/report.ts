@@ -1,9 +1,9 @@
 // Domain types for the reports that a node sends to discovery.
 
+import type { ActivationFailure } from '../../model/activation-failure.js';
 import type { CheckIn } from '../../model/check-in.js';
 import type { BootId, Identity, RunId } from '../../model/identity.js';
 import type { NodeKeyProof } from '../../trust/node-key.js';
-import type { ActivationFailure } from '../state/node-state.js';
 
 /** The configuration that a node started with. */
 export interface Provisioned {

@@ -1,6 +1,7 @@
 // Encodes and decodes state/manifest.json, the JSON form of NodeState.
 
 import { z } from 'zod';
+import { activationCauseSchema } from '../../model/activation-failure.js';
 import { parseIdentity, parseRunId } from '../../model/identity.js';
 import { credentialKinds } from '../../model/installation.js';
 import { storedSettingsSchema } from './managed-settings.js';
@@ -97,7 +98,12 @@ const schema = z.object({
   hold: lockHolder.optional(),
   former_holds: z.array(lockHolder).default([]),
   activation_failure: z
-    .object({ run_id: runId, message: z.string(), rollback_failed: z.boolean().optional() })
+    .object({
+      run_id: runId,
+      message: z.string(),
+      rollback_failed: z.boolean().optional(),
+      cause: activationCauseSchema,
+    })
     .optional(),
   runs: z.array(
     z.object({
@@ -139,6 +145,7 @@ export function encodeManifest(state: NodeState): string {
       run_id: failure.runId,
       message: failure.message,
       rollback_failed: failure.rollbackFailed,
+      cause: failure.cause,
     },
     runs: state.runs.map((run) => ({
       run_id: run.runId,
@@ -173,6 +180,7 @@ export function decodeManifest(text: string): NodeState {
       runId: failure.run_id,
       message: failure.message,
       rollbackFailed: failure.rollback_failed,
+      cause: failure.cause,
     },
     runs: runs.map((run) => ({
       runId: run.run_id,

@@ -1,6 +1,7 @@
 // Defines a node's persistent state and its transitions, as pure functions. The store writes each state as a
 // whole, so every transition is atomic.
 
+import type { ActivationFailure } from '../../model/activation-failure.js';
 import type { Identity, RunId } from '../../model/identity.js';
 import type { Credential, NamedCertificate } from '../../model/installation.js';
 import type { DirectoryPlan } from './files.js';
@@ -103,15 +104,6 @@ export interface PendingUpdate extends CommittedConfiguration {
   readonly keys: readonly string[];
   /** How long the node has to connect to its site after the hooks. Undefined if it need not. */
   readonly reconnectTimeoutMs?: number | undefined;
-}
-
-/** A configuration that could not be activated and was rolled back. */
-export interface ActivationFailure {
-  readonly runId: RunId;
-  /** One line that describes the failure, followed by the end of the hook's output. */
-  readonly message: string;
-  /** True if a file could not be restored, or the hook that restores the workload failed. */
-  readonly rollbackFailed?: boolean | undefined;
 }
 
 export interface NodeState {

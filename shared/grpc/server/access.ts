@@ -99,5 +99,6 @@ function roleMissing(
   const held = grantedRoles.size === 0 ? 'no role' : `the role ${[...grantedRoles].join(', ')}`;
   const holder = name === '' ? 'this certificate' : `the certificate of "${name}"`;
   const message = `${path.slice(1)} needs the role ${requiredRoles.join(' or ')}; ${holder} has ${held}`;
-  return new RpcError(status.PERMISSION_DENIED, message, { reason: 'ROLE_MISSING' });
+  const metadata = { required_roles: requiredRoles.join() };
+  return new RpcError(status.PERMISSION_DENIED, message, { reason: 'ROLE_MISSING', metadata });
 }

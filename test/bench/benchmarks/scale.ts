@@ -2,6 +2,7 @@
 
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { sitePaths } from '../../../cli/site/file-table.js';
 import { messageOf } from '../../../shared/errors.js';
 import { PostgresServer } from '../../support/postgres/server.js';
@@ -73,6 +74,9 @@ async function runSteps(run: Run): Promise<void> {
   await step('start', () => members.start());
   await step('afterStart', () => members.untilIdle());
   await step('status', () => command(site, ['status', ...timeout], new RegExp(`\\b${nodes} well`)));
+  await step('repeatedStatus', () => repeatStatus(site));
+  await step('pagesByHealth', () => command(site, ['fleet', '--csv', '--health', 'well', ...timeout]));
+  await step('pagesSorted', () => command(site, ['fleet', '--csv', '--sort', 'expires', ...timeout]));
   await step('fleetByExpiry', () => command(site, ['fleet', '--expires-within', '1h', ...timeout]));
   await step('fleetByHealth', () => command(site, ['fleet', '--health', 'outdated', ...timeout]));
   await step('fleetSorted', () => command(site, ['fleet', '--sort', 'expires', '--limit', '50', ...timeout]));
@@ -90,6 +94,12 @@ async function runSteps(run: Run): Promise<void> {
   await members.stop(members.names, 'SIGKILL');
   const target = await restoreFlags(run);
   await step('restore', () => command(site, ['restore', archive, `${site.directory}-restored`, ...target]));
+}
+
+/** Lasts for the longest TTL of the health count, so that the figure includes its share of counting. */
+async function repeatStatus(site: Site): Promise<void> {
+  for (let round = 0; round < 30; round += 1)
+    await Promise.all([command(site, ['status', '--json', ...timeout]), sleep(2_000)]);
 }
 
 async function addRow({ site, members, nodes }: Run): Promise<void> {

@@ -72,7 +72,9 @@ async function provisionOriginal(site: Site): Promise<void> {
   });
   await site.untilConfirmed(1);
   for (let update = 0; update < 2; update++) await site.slipway('update', original, '--force', '--yes');
-  await site.until('a current node', 1, async () => (await site.slipway('fleet')).includes('current'));
+  await site.until('a current node', 1, async () =>
+    (await site.slipway('fleet', '--verbose')).includes('current'),
+  );
   await site.stopNodes(node);
   await site.stop('provisioner', 'SIGTERM');
 }

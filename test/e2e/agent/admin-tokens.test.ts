@@ -65,12 +65,12 @@ test('an admin creates user data, lists its token and revokes it with only a con
   await expect.poll(() => revoke(summary.fingerprint.slice(0, 12)), patiently).toBe(0);
   await expect.poll(() => revoke('user-data.yaml'), patiently).toBe(0);
   expect(await revoke('0'.repeat(12))).toBe(3);
-  await site.namedAgent('web-2', env).logged(/the token is revoked/);
+  await site.namedAgent('web-2', env).logged(/the token is on the revocation list/);
   await site.discovery.logged(/TOKEN_REVOKED/);
 
   // The site's own token was signed by init, and is in no list.
   await expect.poll(() => revoke(join(site.directory, 'provisioning.jwt')), patiently).toBe(0);
-  await site.namedAgent('web-3').logged(/the token is revoked/);
+  await site.namedAgent('web-3').logged(/the token is on the revocation list/);
   expect(await listed()).toMatchObject([{ revokedBy: 'ann', uses: 3 }, { revokedBy: 'ann' }]);
 
   const client = connect({ env: admin.env });

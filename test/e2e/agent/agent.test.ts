@@ -60,7 +60,8 @@ test('a failed activation is rolled back and explained, and a fixed helper gets 
   expect(snapshot(app)).toEqual(before);
   const why = (await site.operator('why', 'n1')).stdout;
   expect(why).toMatch(/syntax .*31merror/);
-  expect(why).toMatch(/ROLLBACK_FAILED.*still-down/s);
+  expect(why).toContain('still-down');
+  expect((await site.operator('why', 'n1', '--verbose')).stdout).toMatch(/ROLLBACK_FAILED.*still-down/s);
   expect(why + (await site.local('status')).stdout).not.toContain('\u001b');
 
   site.reply({ files: [{ path: join(app, 'app.conf'), content: 'good' }] });

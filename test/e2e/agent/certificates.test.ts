@@ -37,8 +37,10 @@ test('a node is refused, then gets certificates that clients accept and that a r
     SLIPWAY_HOOKS_ACTIVATE: `test ! -e '${broken}'`,
   });
   await site.provisioner.logged(/run finished: REFUSED/);
-  expect(await output('why', identity)).toMatch(/was refused at .*: not in the inventory/);
-  expect(await output('fleet', '--state', 'refused')).toMatch(/web1\S+ inactive refused .*NODE_REFUSED/);
+  expect(await output('why', identity)).toMatch(/is inactive\..* not in the inventory/);
+  expect(await output('fleet', '--state', 'refused', '--verbose')).toMatch(
+    /web1\S+ inactive refused .*NODE_REFUSED/,
+  );
   expect(await output('hosts')).toContain('REFUSED');
   expect(await output('events', '--since', '1h', '--outcome', 'refused')).toContain('not in the inventory');
   expect(await output('helper', 'test', identity)).toContain('would end as REFUSED');

@@ -59,7 +59,7 @@ test('forgets silent agents, enrols those that return with a valid token, and re
   site.namedAgent('permanent');
   await site.confirmed(5);
   expect(await output('identity', 'list')).toMatch(/frozen bound \S+ \S+ s ephemeral \(1m\)/);
-  expect(await output('why', 'frozen')).toContain('ephemeral (1m)');
+  expect(await output('why', 'frozen', '--verbose')).toContain('ephemeral (1m)');
 
   process.kill(frozen.pid, 'SIGSTOP');
   await Promise.all([restarted.stop(), replaced.stop('SIGKILL'), expired.stop()]);
@@ -78,11 +78,11 @@ test('forgets silent agents, enrols those that return with a valid token, and re
   site.namedAgent('successor', { SLIPWAY_IDENTITY: 'replaced', ...(await tokenFor('successor')) });
   for (const name of ['frozen', 'restarted']) {
     await site.provisioner.logged(changed(name, 'ENROLLED'), 2);
-    await expect.poll(() => output('fleet', '--match', name)).toContain('confirmed');
+    await expect.poll(() => output('fleet', '--match', name, '--verbose')).toContain('confirmed');
   }
   await site.provisioner.logged(changed('replaced', 'ENROLLED'), 2);
   await expect
-    .poll(() => output('why', 'expired'))
+    .poll(() => output('why', 'expired', '--verbose'))
     .toMatch(/KEY_UNKNOWN.*the token expired.*only with a valid token/);
   expect(site.provisioner.output).not.toContain('node_key_unknown');
 });

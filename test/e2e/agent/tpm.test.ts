@@ -29,7 +29,7 @@ describe.skipIf(!hasSwtpm)('a site that lists TPMs', { timeout: 120_000 }, () =>
   };
   const why = (name: string, reason: string) =>
     eventually(`${reason} for ${name}`, async () => {
-      const { out, err } = await site.cli('why', name);
+      const { out, err } = await site.cli('why', name, '--verbose');
       return (out + err).includes(reason) && (out + err).replaceAll(/\s+/g, ' ');
     });
 

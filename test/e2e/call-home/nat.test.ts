@@ -47,7 +47,7 @@ test('an agent behind a NAT that drops inbound connections is confirmed and repr
   expect(nat.run('node', 'ss --no-header --listening --tcp --udp')).toBe('');
   const { host } = JSON.parse((await operator('host', 'n1', '--json')).stdout);
   expect(host).toMatchObject({ address: `${natAddresses.router}:0`, callHome: true });
-  expect((await operator('why', 'n1')).stdout).toMatch(/Route:\s+call-home/);
+  expect((await operator('why', 'n1', '--verbose')).stdout).toMatch(/route\s+call-home/);
 
   expect(await operator('reprovision', 'n1')).toMatchObject({ code: 0 });
   await provisioner.logged(/"node_confirmed"/, 2);

@@ -1,6 +1,9 @@
 // Checks that the status of a host always explains what it is waiting for.
 
+import { diagnose } from '../../../services/provisioner/diagnosis/diagnose.js';
+import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
 import type { HostDetails } from '../../../services/provisioner/monitoring/status/host-queries.js';
+import { quietSite } from '../../support/diagnosis.js';
 
 /**
  * Reports the ways in which a host's status fails to explain its state.
@@ -18,7 +21,7 @@ export function waitProblems(
   const isConfigured = isUp || record?.state === 'CONFIRMED';
   if (waits.length === 0 && !needsNoWait(host, runs[0], isConfigured))
     problems.push(`${prefix} gives no cause`);
-  for (const { cause, until, message } of waits) {
+  for (const { cause, until, details: message } of waits) {
     if (message === '' || message.includes('undefined'))
       problems.push(`${prefix} has an invalid message for ${cause}: ${message}`);
     // Allow for a deadline that expires in the current tick.
@@ -26,12 +29,7 @@ export function waitProblems(
   }
   const hasFinished = state === 'BACKING_OFF' || state === 'RELEASED';
   const reason = lastRun?.reason ?? '';
-  if (
-    hasFinished &&
-    reason !== '' &&
-    !waits.some(({ message }) => message.includes(reason)) &&
-    waits.length > 0
-  ) {
+  if (record && hasFinished && reason !== '' && waits.length > 0 && !explains(record, now)) {
     problems.push(`${prefix} omits the failure reason ${reason}`);
   }
   return problems;
@@ -47,4 +45,12 @@ function needsNoWait(
   if (state !== 'RELEASED') return false;
   // If two machines share an identity, a run for one can fail although the other is configured.
   return isConfigured || run?.outcome !== 'FAILED' || run.confirmation === 'CONFIRMED';
+}
+
+/** A later event, such as a rollback, can replace the reason of the last run in the record. */
+function explains(record: NodeRecord, now: number): boolean {
+  if (record.state === 'CONFIRMED') return true;
+  return diagnose(record, quietSite, now).findings.some(
+    ({ reason, advice }) => reason === record.reason && advice !== '',
+  );
 }

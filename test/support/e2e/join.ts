@@ -52,10 +52,10 @@ export async function bootWithJwt(site: KeySite, identity: string, mint: Mint, s
   return Object.assign(await machine.start(), { endpoint });
 }
 
-/** Waits until `slipway why` shows the text, and returns its output on one line. */
+/** Waits until `slipway why --verbose` shows the text, and returns its output on one line. */
 export function whyShows(site: KeySite, identity: string, text: string): Promise<string> {
   return eventually(`"${text}" for ${identity}`, async () => {
-    const { out, err } = await site.cli('why', identity);
+    const { out, err } = await site.cli('why', identity, '--verbose');
     const output = (out + err).replaceAll(/\s+/g, ' ');
     return output.includes(text) && output;
   });

@@ -9,6 +9,8 @@ import { NodeRecords } from '../../../services/provisioner/history/records/node-
 import type { Binding } from '../../../services/provisioner/model/binding.js';
 import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
+import { HealthCache } from '../../../services/provisioner/selection/health-cache.js';
+import { NodeSelector } from '../../../services/provisioner/selection/selector.js';
 import { Assessor } from '../../../services/provisioner/updates/installations/assessor.js';
 import { BasisSource } from '../../../services/provisioner/updates/plan/basis.js';
 import {
@@ -83,18 +85,36 @@ export async function assessedSite(set: ProfileSet) {
     isPaused: () => false,
     clock,
   });
+  const health = new HealthCache({ records, site, clock });
+  const nodes = new NodeSelector({
+    records,
+    site,
+    health,
+    profiles,
+    assessor: () => assessor,
+    logPosition: events.position,
+    clock,
+  });
   const tpms = { covers: () => false, hashOf: () => undefined };
   const options: PlannerOptions = {
     ...{ config, keyedStore, deliveries, profiles, helper, basis, site, clock },
     trust: { enrolment: { serverJwtValidityMs: 3_600_000 }, tpms },
-    nodes: records,
+    nodes,
     recordOf: records.get,
     siteHelper: undefined,
   };
   const planner = new Planner(options);
   const evaluator = { assess: vi.fn(planner.evaluator.assess.bind(planner.evaluator)) };
   const start = () => {
-    const started = new Assessor({ records, evaluator, basis, clock, log });
+    const started = new Assessor({
+      records,
+      evaluator,
+      basis,
+      profiles,
+      onChange: (name) => health.invalidate(name),
+      clock,
+      log,
+    });
     started.adopt([...records.all()]);
     started.start();
     return started;
@@ -104,7 +124,20 @@ export async function assessedSite(set: ProfileSet) {
   const record = (name: string) => records.get(identity(name)) as NodeRecord;
 
   return {
-    ...{ clock, records, deliveries, profiles, config, state, site, options, evaluator, record },
+    ...{
+      clock,
+      records,
+      deliveries,
+      profiles,
+      config,
+      state,
+      site,
+      health,
+      nodes,
+      options,
+      evaluator,
+      record,
+    },
     get assessor() {
       return assessor;
     },

@@ -172,6 +172,10 @@ export class LinuxAgentHarness {
     return (await readState(this.stateDir))?.activationFailure?.message;
   }
 
+  async failureCause(): Promise<string | undefined> {
+    return (await readState(this.stateDir))?.activationFailure?.cause;
+  }
+
   async rollbackFailed(): Promise<boolean> {
     return (await readState(this.stateDir))?.activationFailure?.rollbackFailed === true;
   }

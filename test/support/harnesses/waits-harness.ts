@@ -22,7 +22,6 @@ export const defaultContext: WaitContext = {
   pause: undefined,
   breaker: { failuresInRow: 0, reason: '', message: '', open: undefined },
   workers: { busy: 3, total: 64 },
-  runsPerSecond: 0,
   intervalMs: 60_000,
   discoveryMissing: undefined,
   queueLimit: 50_000,
@@ -93,4 +92,4 @@ export function waits({ situation, runs = [], past, subject, under }: Case): Wai
 }
 
 export const causes = (all: readonly Wait[]) => all.map(({ cause }) => cause);
-export const messages = (all: readonly Wait[]) => all.map(({ message }) => message).join(' | ');
+export const messages = (all: readonly Wait[]) => all.map(({ details }) => details).join(' | ');

@@ -26,34 +26,26 @@ export const columns: readonly Column[] = [
     cell: ({ identity }) => <NodeLink identity={identity} />,
   },
   {
-    title: 'State',
-    sort: 'state',
-    classes: 'state',
-    cell: ({ state, health }) =>
-      health === null ? (
-        <StateBadge state={state} />
-      ) : (
-        <>
-          <HealthBadge health={health} />
-          {state.key !== 'confirmed' && <small class="muted">{state.label}</small>}
-        </>
-      ),
+    title: 'Health',
+    classes: 'state health',
+    cell: ({ health }) => (health === null ? 'Unknown' : <HealthBadge health={health} />),
   },
   {
-    title: 'Details',
+    title: 'Summary',
     sort: 'reason',
     classes: 'detail muted',
-    cell: ({ returnedUnrequested, findings, detail }) => (
+    cell: ({ returnedUnrequested, detail }) => (
       <span title={detail}>
-        {returnedUnrequested && <span class="badge warning">Returned unrequested</span>}{' '}
-        {findings.map(({ text, tone }) => (
-          <code key={text} class={`toned ${tone}`}>
-            {text}{' '}
-          </code>
-        ))}
-        {findings.length > 0 ? <small>{detail}</small> : detail}
+        {returnedUnrequested && <span class="badge warning">Returned unrequested</span>} {detail}
       </span>
     ),
+  },
+  {
+    title: 'Provisioning state',
+    sort: 'state',
+    classes: 'state medium',
+    has: ({ health }) => health === null,
+    cell: ({ state }) => <StateBadge state={state} />,
   },
   {
     title: 'Profile',

@@ -24,7 +24,7 @@ export function NodePage({
           <a href={href('nodes')}>Nodes</a> <span class="muted">/</span> {node?.identity ?? identity}
         </h1>
         {node?.health && <HealthBadge health={node.health} />}
-        {node?.state && <StateBadge state={node.state} />}
+        {node?.health === null && node.state && <StateBadge state={node.state} />}
         {node !== undefined && (
           <div class="buttons">
             <a class="button" href={href('events', { host: node.identity })}>
@@ -62,20 +62,15 @@ export function NodePage({
       ) : (
         <>
           <Why node={node} />
+          <Details key={node.identity} node={node} />
           <div class="columns uneven top-aligned">
             <div class="stack">
               <Configuration node={node} />
-              <Card title="Runs" aside={<span class="muted">Newest first</span>}>
-                {node.runs.length === 0 && <Empty icon="server" title="No runs in the event log" />}
-                {node.runs.map((run, index) => (
-                  <Run key={run.id} run={run} isNewest={index === 0} />
-                ))}
-              </Card>
               <Activity rows={node.activity} />
               <ReportedFacts facts={node.reported} />
             </div>
             <div class="stack">
-              <FactsCard title="Details" facts={node.facts} />
+              <FactsCard title="Machine" facts={node.facts} />
               <FactsCard title="Node key" facts={node.key} />
               <FactsCard title="Credentials" facts={node.credentials} />
               {node.labels.length > 0 && (
@@ -93,35 +88,41 @@ export function NodePage({
   );
 }
 
-function Why({ node }: { readonly node: NodeDetails }): JSX.Element {
-  const { health, verdict, findings, headline, summary, activationFailure, waits } = node;
+function Why({ node: { health, explanation } }: { readonly node: NodeDetails }): JSX.Element | null {
+  if (explanation === null) return null;
+  const { verdict, summary, details, nextSteps, otherProblems } = explanation;
   return (
     <section class="card why" aria-label="Explanation" data-health={health?.key}>
-      <h2>{verdict || headline}</h2>
-      {findings.map(({ heading, details, advice }, index) => (
-        <div key={index} class="reason finding">
-          <strong class={`toned ${heading.tone}`}>{heading.text}</strong>
-          {details.length > 0 && <pre>{details.join('\n')}</pre>}
-          {advice !== '' && <p>{advice}</p>}
-        </div>
+      <h2>{verdict}</h2>
+      <p>{summary}</p>
+      {details.length > 0 && <pre>{details.join('\n')}</pre>}
+      {nextSteps.map((text) => (
+        <p key={text}>{text}</p>
       ))}
-      {verdict !== '' && <p>{headline}</p>}
-      {summary !== '' && <p class="muted">{summary}</p>}
-      {activationFailure !== null && (
-        <div class="reason">
-          <strong class="toned bad">{activationFailure.summary}</strong>
-          {activationFailure.output.length > 0 && <pre>{activationFailure.output.join('\n')}</pre>}
-        </div>
-      )}
-      {waits.map(({ heading, details }, index) => (
-        <div key={index} class="reason">
-          <strong>{heading}</strong>
-          {details.map((detail) => (
-            <p key={detail}>{detail}</p>
-          ))}
-        </div>
+      {otherProblems.map((text) => (
+        <p key={text} class="toned warning">
+          {text}
+        </p>
       ))}
     </section>
+  );
+}
+
+/** Starts open if there is no explanation. */
+function Details({ node }: { readonly node: NodeDetails }): JSX.Element {
+  return (
+    <details class="node-details" open={node.explanation === null}>
+      <summary>Details: findings, states and runs</summary>
+      <div class="columns uneven top-aligned">
+        <FactsCard title="Findings and states" facts={node.states} />
+        <Card title="Runs" aside={<span class="muted">Newest first</span>}>
+          {node.runs.length === 0 && <Empty icon="server" title="No runs in the event log" />}
+          {node.runs.map((run, index) => (
+            <Run key={run.id} run={run} isNewest={index === 0} />
+          ))}
+        </Card>
+      </div>
+    </details>
   );
 }
 

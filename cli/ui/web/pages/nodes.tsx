@@ -73,17 +73,21 @@ export function NodesPage({ query, overview, onAction, onNotice }: NodesPageProp
         </div>
       </div>
       <NodeFilters page="nodes" query={query} overview={overview}>
-        <Select name="state" label="State" all="All states" options={states} query={query} />
+        <Select
+          name="state"
+          label="Provisioning state"
+          all="Any provisioning state"
+          options={states}
+          query={query}
+        />
         <Select
           name="reason"
           label="Reason"
-          all="All reasons"
+          all="Any reason"
           options={[[anyFailure, 'Any failure'], ...reasons]}
           query={query}
         />
-        <span class="narrow-only">
-          <Select name="sort" label="Order" all="Sort by name" options={sortOptions} query={query} />
-        </span>
+        <Select name="sort" label="Order" all="Sort by name" options={sortOptions} query={query} />
       </NodeFilters>
       {data?.note && <p class="banner warning">{data.note}</p>}
       <div class="card" aria-busy={loading}>

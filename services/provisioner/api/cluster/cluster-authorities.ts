@@ -1,13 +1,12 @@
 // ListServiceAuthorities for a cluster. Each member reports its own discovery instances, which can differ by machine.
 
-import { messageOf } from '../../../../shared/errors.js';
 import {
   type ListServiceAuthoritiesResponse,
   ServiceAuthorities,
   ServiceReportState,
 } from '../../../../shared/gen/slipway/provisioner/v1/authorities.js';
 import type { Member } from '../../model/member.js';
-import { isUnknownRpc } from './peers.js';
+import { isUnknownRpc, whyMemberFailed } from './peers.js';
 import { memberTimeoutMs, type RoutedCall } from './routed-call.js';
 
 export async function listClusterAuthorities(
@@ -30,7 +29,11 @@ function withoutReport(member: Member, error: unknown): ServiceAuthorities {
   if (member.state === 'DOWN') return ServiceAuthorities.create({ name, state: ServiceReportState.DOWN });
   if (isUnknownRpc(error))
     return ServiceAuthorities.create({ name, state: ServiceReportState.OLDER_RELEASE });
-  return ServiceAuthorities.create({ name, state: ServiceReportState.UNREACHABLE, error: messageOf(error) });
+  return ServiceAuthorities.create({
+    name,
+    state: ServiceReportState.UNREACHABLE,
+    error: whyMemberFailed(error),
+  });
 }
 
 function mergeEqual(services: readonly ServiceAuthorities[]): ServiceAuthorities[] {

@@ -1,6 +1,5 @@
 // ListPendingMachines and ListNodeProblems for a cluster: each member lists the names that it owns.
 
-import { messageOf } from '../../../../shared/errors.js';
 import type { ListPendingMachinesResponse } from '../../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type {
   ListNodeProblemsRequest,
@@ -8,6 +7,7 @@ import type {
 } from '../../../../shared/gen/slipway/provisioner/v1/inspection.js';
 import { mergePending } from '../identity-service.js';
 import { mergeProblems } from '../inspection-service.js';
+import { whyMemberFailed } from './peers.js';
 import { memberTimeoutMs, type RoutedCall } from './routed-call.js';
 
 export async function listClusterPending(
@@ -30,7 +30,7 @@ function askAll<List>(call: RoutedCall<List>, failed: (unavailable: string[]) =>
   const answers = others.map((member) =>
     call
       .at(member, memberTimeoutMs(call))
-      .catch((error: unknown) => failed([`member ${member.name}: ${messageOf(error)}`])),
+      .catch((error: unknown) => failed([`member ${member.name}: ${whyMemberFailed(error)}`])),
   );
   return Promise.all([call.here(), ...answers]);
 }

@@ -11,7 +11,7 @@ import { fromDuration, optionalTimestamp, toTimestamp } from '../../../../shared
 import type { Member } from '../../model/member.js';
 import { partitionCount } from '../../model/partition.js';
 import { bySeverity, problemKey } from '../../model/problem.js';
-import { PeerError } from './peers.js';
+import { PeerError, whyMemberFailed } from './peers.js';
 import { memberTimeoutMs, type RoutedCall } from './routed-call.js';
 
 /** A member that does not answer is listed with its error, and is left out of the totals. */
@@ -24,7 +24,7 @@ export async function getClusterStatus(call: RoutedCall<GetStatusResponse>): Pro
     try {
       return { status: await call.at(member, memberTimeoutMs(call)) };
     } catch (error) {
-      if (error instanceof PeerError || error instanceof RpcError) return { error: error.message };
+      if (error instanceof PeerError || error instanceof RpcError) return { error: whyMemberFailed(error) };
       throw error;
     }
   };

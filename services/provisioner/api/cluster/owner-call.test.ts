@@ -12,7 +12,10 @@ test('fails without a retry if the owner runs a release without the RPC', async 
   };
   const mayRetry = vi.fn(async () => false);
   // This is how 0.4.0 refuses the call.
-  const at = () => Promise.reject(new PeerError('member b: path: is not an RPC that is forwarded', true));
+  const at = () =>
+    Promise.reject(
+      new PeerError({ name: 'b', address: 'b:1' }, 'path: is not an RPC that is forwarded', true),
+    );
   const call = { membership, cluster: { membership }, at, mayRetry } as unknown as RoutedCall;
   await expect(
     callOwner(call, { to: 'OWNER', changes: true, identity: () => 'web-1' }),

@@ -1,6 +1,7 @@
 // Calls the other members of the cluster.
 
 import { type ChannelCredentials, status } from '@grpc/grpc-js';
+import { messageOf } from '../../../../shared/errors.js';
 import {
   type ForwardResponse,
   PeerServiceClient,
@@ -20,11 +21,19 @@ export class PeerError extends Error {
   override readonly name = 'PeerError';
   /** True if the call certainly had no effect. */
   readonly notExecuted: boolean;
+  /** The message without the member's name, for text that already has it. */
+  readonly detail: string;
 
-  constructor(message: string, notExecuted: boolean) {
-    super(message);
+  constructor({ name, address }: Pick<Member, 'name' | 'address'>, why: string, notExecuted: boolean) {
+    super(`member ${name} at ${address}: ${why}`);
+    this.detail = `${why} (at ${address})`;
     this.notExecuted = notExecuted;
   }
+}
+
+/** Returns why a call to a member failed, without the member's name. */
+export function whyMemberFailed(error: unknown): string {
+  return error instanceof PeerError ? error.detail : messageOf(error);
 }
 
 /** Returns true if a member refused a call because its release lacks the RPC. Released members give no reason code for that. */
@@ -132,11 +141,11 @@ export class Peers {
     for (const instance of this.#peers.keys()) this.#drop(instance);
   }
 
-  #classify({ name, address }: Member, error: RpcError): PeerError {
+  #classify(member: Member, error: RpcError): PeerError {
     this.#options.observe(error.reason === 'NOT_OWNER' ? 'ANSWERED' : 'UNREACHABLE');
     // Forward fails with a reason only before it runs the handler.
     const notExecuted = error.neverConnected || error.reason !== '' || error.code === status.UNIMPLEMENTED;
-    return new PeerError(`member ${name} at ${address}: ${describeCallFailure(error.message)}`, notExecuted);
+    return new PeerError(member, describeCallFailure(error.message), notExecuted);
   }
 
   #peerOf({ instance, address }: Member) {

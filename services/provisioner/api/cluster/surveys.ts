@@ -9,6 +9,7 @@ import { RpcError } from '../../../../shared/grpc/errors.js';
 import type { Membership } from '../../cluster/membership.js';
 import { sortKeys } from '../../model/node-order.js';
 import type { NodeSelection } from '../../model/node-selection.js';
+import { addCauses } from '../../model/older-causes.js';
 import type { Query, Survey } from '../../selection/own-nodes.js';
 import type { SurveyPeers } from '../../selection/selector.js';
 import type { Peers } from './peers.js';
@@ -59,7 +60,8 @@ export function peerSurveyor(
     return Promise.all(
       members.map(async (member) => {
         try {
-          return JSON.parse(await peers.survey(member, JSON.stringify(query), timeoutMs)) as Survey;
+          const survey = JSON.parse(await peers.survey(member, JSON.stringify(query), timeoutMs)) as Survey;
+          return { ...survey, records: survey.records.map(addCauses) };
         } catch (error) {
           if (isOptional) slow.noteFailure(member.name, error);
           const isTooOld = error instanceof RpcError && error.code === status.UNIMPLEMENTED;

@@ -2,6 +2,7 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { processUser } from '../../../../shared/files/process-user.js';
 import { CommandError, findCommandProblem, findStartProblem, parseHelperCommand } from './command.js';
 
 let folder: string;
@@ -56,7 +57,9 @@ test('explains why a program cannot be started', async () => {
   expect(await findStartProblem('missing', folder)).toBe(`helper missing was not found in PATH (${folder})`);
   expect(await findStartProblem('x', undefined)).toBe('helper x was not found in PATH (not set)');
   const data = await file('data', '{}', 0o644);
-  expect(await findStartProblem(data, undefined)).toBe(`helper ${data} is not executable for this user`);
+  expect(await findStartProblem(data, undefined)).toBe(
+    `helper ${data} is not executable for ${processUser()}`,
+  );
   const orphan = await file('orphan', '#!/no/such/ruby -w\n');
   expect(await findStartProblem(orphan, undefined)).toBe(
     `helper ${orphan} names the interpreter /no/such/ruby, which cannot be run`,
@@ -73,7 +76,7 @@ test('searches PATH for a usable program, and otherwise reports the first existi
   await file('bin/tool', '#!/bin/sh\n');
   expect(await findStartProblem('tool', `${folder}:${folder}/bin`)).toBeUndefined();
   expect(await findStartProblem('tool', `/nowhere:${folder}`)).toBe(
-    `helper ${folder}/tool is not executable for this user`,
+    `helper ${folder}/tool is not executable for ${processUser()}`,
   );
 });
 

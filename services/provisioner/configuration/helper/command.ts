@@ -3,6 +3,7 @@
 import { access, constants, open, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { expandHome } from '../../../../shared/files/home.js';
+import { processUser } from '../../../../shared/files/process-user.js';
 import { splitWords, WordsError } from '../../../../shared/process/shell-words.js';
 
 export type HelperCommand = readonly [program: string, ...args: string[]];
@@ -112,7 +113,7 @@ async function fileProblem(file: string): Promise<string | undefined> {
       case 'ENOTDIR':
         return `helper ${file} ${missing}`;
       case 'EACCES':
-        return `helper ${file} is not executable for this user`;
+        return `helper ${file} is not executable for ${processUser()}`;
       default:
         return `helper ${file} cannot be used (${errorCode(error)})`;
     }

@@ -31,8 +31,6 @@ const root = '/revision';
 
 /** The files of a set that is published. They must all be in the directory of the profiles file. */
 export class PublishableFiles extends ProfileFiles {
-  override readonly needsSecretsDir = false;
-
   override async read(name: string, kind: FileKind): Promise<Buffer> {
     if (kind !== 'profiles' && leavesDirectory(name))
       throw new ProfileError(

@@ -17,7 +17,7 @@ export interface FileOriginOptions {
 /** A read error can end without a change to the file. */
 const retryIntervalMs = 30_000;
 const maxProblemBytes = 1_024;
-const loadOptions = { isLogged: true, secrets: 'MASK' } as const;
+const loadOptions = { isLogged: true, secrets: 'MASK', needsSecretsDir: 'ALWAYS' } as const;
 
 export class FileOrigin implements ProfileOrigin {
   readonly #options: FileOriginOptions;

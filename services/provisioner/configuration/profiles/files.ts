@@ -5,6 +5,7 @@ import { readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { errorCode, messageOf } from '../../../../shared/errors.js';
 import { versionOf } from '../../../../shared/files/file-version.js';
+import { processUser } from '../../../../shared/files/process-user.js';
 import { decodeText, TextFileError } from '../../../../shared/files/text-file.js';
 import { isWithin } from '../../../../shared/model/file-rules.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
@@ -22,11 +23,6 @@ export const maxBytes = {
 export type FileKind = keyof typeof maxBytes;
 const maxTotalBytes = 256 * 2 ** 20;
 
-const readProblems: Readonly<Record<string, string>> = {
-  ENOENT: 'does not exist',
-  EACCES: 'is not readable by this user',
-};
-
 /** Returns the content at an absolute path. Rejects if it has more than `limit` bytes. */
 export type FileReader = (path: string, limit: number) => Promise<Buffer>;
 
@@ -36,8 +32,6 @@ export class ProfileFiles {
   readonly path: string;
   /** The absolute path of secrets_dir, once it is known. */
   secretsDirectory: string | undefined;
-  /** False if the provisioner's own settings name the directory of the secrets. */
-  readonly needsSecretsDir: boolean = true;
   /** The version of each file just before it was read, including files that could not be read. */
   readonly #versions = new Map<string, string>();
   readonly #contents = new Map<string, Buffer>();
@@ -160,7 +154,10 @@ export class DirectoryError extends Error {
 
 /** Returns the words that follow a file's path in a message. */
 export function describeReadError(error: unknown): string {
-  return readProblems[errorCode(error) ?? ''] ?? `cannot be used: ${messageOf(error)}`;
+  if (errorCode(error) === 'ENOENT') return 'does not exist';
+  if (errorCode(error) === 'EACCES')
+    return `is not readable by ${processUser()}; give that user read access with chown or chmod`;
+  return `cannot be used: ${messageOf(error)}`;
 }
 
 /** Decodes UTF-8 or UTF-16, and converts line endings to LF. @throws ProfileError */

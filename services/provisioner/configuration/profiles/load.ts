@@ -28,7 +28,15 @@ export interface LoadOptions {
   readonly secrets?: 'READ' | 'READ_IF_PRESENT' | 'MASK';
   /** True if the messages go to a log or to viewers, so that they must not quote an unknown word. */
   readonly isLogged?: boolean;
+  /** Makes secrets without secrets_dir a problem. A site that publishes ignores that key. */
+  readonly needsSecretsDir?: keyof typeof secretsDirAdvice | undefined;
 }
+
+const secretsDirAdvice = {
+  ALWAYS: 'set secrets_dir in this file to the directory that holds the secrets',
+  UNLESS_PUBLISHED:
+    'the secrets have no directory. If you send the profiles with "slipway apply", they need none: check them with --publish. Otherwise, add secrets_dir to this file',
+};
 
 /** Parts can multiply the work that a small file causes. */
 const maxEntries = 200_000;
@@ -129,7 +137,7 @@ class Loader {
 
   async #readSecrets(profiles: readonly Profile[]): Promise<ProfileSet['secrets']> {
     const { secrets_dir: directory } = this.#file.settings;
-    const { secrets: mode = 'READ' } = this.#options;
+    const { secrets: mode = 'READ', needsSecretsDir } = this.#options;
     const reads =
       mode === 'READ' ||
       (mode === 'READ_IF_PRESENT' && (await hasSecretFiles(this.#files.secretsDirectory ?? '')));
@@ -140,8 +148,8 @@ class Loader {
         secrets.set(name, undefined);
         await this.#attempt(
           async () => {
-            if (directory === undefined && this.#files.needsSecretsDir)
-              throw new ProfileError('set secrets_dir to the directory that holds the secrets');
+            if (directory === undefined && needsSecretsDir !== undefined)
+              throw new ProfileError(secretsDirAdvice[needsSecretsDir]);
             if (directory !== undefined && reads)
               secrets.set(name, await readSecret(this.#files, join(directory, name), this.#warn));
           },

@@ -97,19 +97,20 @@ export class ProfileHelper implements Helper, HelperDryRunner {
     return await this.#slicer.run(() => {
       signal.throwIfAborted();
       // The helper would configure the nodes that the profiles are meant to configure or refuse.
-      if (profiles?.current.whyNone) return this.#deferral(noRevisionMessage(profiles.current.whyNone));
+      if (profiles?.current.whyNone)
+        return this.#deferral('NO_REVISION', noRevisionMessage(profiles.current.whyNone));
       return profiles && input && evaluate(withholding(profiles.current, withheld), input, reads);
     });
   }
 
   #unmatched(): Evaluation {
-    return this.#deferral('no profile matches this node, and no helper is set');
+    return this.#deferral('NO_PROFILE', 'no profile matches this node');
   }
 
-  #deferral(msg: string): Evaluation {
+  #deferral(deferralCause: NonNullable<HelperReply['deferralCause']>, msg: string): Evaluation {
     const text = JSON.stringify({ defer: true, msg });
     const profile = { name: '', revision: this.#options.profiles?.current.revision ?? '' };
-    return { reply: { ...parseReply(text), profile }, text };
+    return { reply: { ...parseReply(text), profile, deferralCause }, text };
   }
 
   /** Reads a helper's input, which may be handwritten. Without a valid identity, it matches no profile. */

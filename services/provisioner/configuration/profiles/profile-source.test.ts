@@ -82,3 +82,8 @@ test('warns about a secret that every user can read', async () => {
     .poll(() => warn.mock.calls)
     .toEqual([[{ event: 'file_world_readable' }, expect.stringContaining('/s/b ')]]);
 });
+
+test('refuses profiles that list secrets without secrets_dir', async () => {
+  const path = writeProfiles(oneProfile('secrets: [a]', 'configuration: { k: v }'));
+  await expect(open(path)).rejects.toThrow('set secrets_dir');
+});

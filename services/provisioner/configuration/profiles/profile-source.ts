@@ -3,6 +3,7 @@
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import { FilePoller } from '../../../../shared/files/file-poller.js';
 import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
+import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { describeLoadError, FileOrigin } from './file-origin.js';
@@ -182,9 +183,10 @@ export class ProfileSource extends FilePoller {
     if ((revision === previous && !this.#hasWithheld) || revision === '') return;
     this.#hasWithheld = false;
     this.#loadedAt = clock.now();
+    const changed = withoutSecrets(revision) === withoutSecrets(previous) ? 'secrets' : 'profiles';
     log.info(
       { event: 'profiles_reloaded', revision },
-      `the profiles have changed; revision ${revision} is in use`,
+      `the ${changed} have changed; revision ${shortRevision(revision)} is in use`,
     );
     this.#warn(isReloaded ? loaded.warnings : []);
     this.#listener?.();

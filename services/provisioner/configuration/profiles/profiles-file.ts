@@ -4,8 +4,8 @@ import { basename } from 'node:path';
 import type { ScalarTag } from 'yaml';
 import { z } from 'zod';
 import { type ConfigFile, parseConfig } from '../../../../shared/config/config-file.js';
-import { describeKind } from '../../../../shared/config/describe.js';
-import { defaultIssueMessage, dotted } from '../../../../shared/config/issues.js';
+import { describeKind, expectedButGot } from '../../../../shared/config/describe.js';
+import { defaultIssueMessage, dotted, typeName } from '../../../../shared/config/issues.js';
 import { ConfigError } from '../../../../shared/config-error.js';
 import { ProfileError } from '../../model/profile.js';
 import type { ProfileFiles } from './files.js';
@@ -15,6 +15,13 @@ export interface ParsedProfiles {
   readonly settings: ProfilesFile;
   readonly warnings: readonly string[];
   readonly locate: (path: KeyPath, row?: number) => string;
+}
+
+interface KeyProblem {
+  readonly path: KeyPath;
+  readonly message: string;
+  /** True if the last key is unknown or has no value, as after a missing quote. */
+  readonly mayBeContent: boolean;
 }
 
 const maxProblems = 20;
@@ -27,12 +34,15 @@ export async function readProfilesFile(files: ProfileFiles, isLogged: boolean): 
   const text = await files.readText(files.path, 'profiles');
   const file = parseYaml(text, files);
   const locate = locator(file, text);
-  const { data: settings, error } = profilesSchema.safeParse(file.settings, { error: issueMessage });
+  const { data: settings, error } = profilesSchema.safeParse(file.settings, {
+    error: issueMessage,
+    reportInput: true,
+  });
   if (settings === undefined) {
     const problems = error.issues
       .flatMap((issue) => flatten(issue, []))
-      .map(({ path, message }, index) => {
-        const isHidden = isLogged && /^(?:unknown key;|is empty:) expected/.test(message);
+      .map(({ path, message, mayBeContent }, index) => {
+        const isHidden = isLogged && mayBeContent;
         if (index >= maxProblems) return '';
         return [locate(path), dotted(isHidden ? path.slice(0, -1) : path), message]
           .filter(Boolean)
@@ -126,19 +136,22 @@ function locator(file: ConfigFile, text: string): (path: KeyPath, row?: number) 
 
 /** Never quotes a value of the wrong type, because file content may be secret. */
 function issueMessage(issue: z.core.$ZodRawIssue): string | undefined {
-  const message = defaultIssueMessage(issue);
-  if (issue.code !== 'invalid_type') return message;
-  return message?.replace(/, got .*/s, `, got ${describeKind(issue.input)}`);
+  if (issue.code !== 'invalid_type') return defaultIssueMessage(issue);
+  return expectedButGot(typeName(issue.expected), issue.input, describeKind(issue.input));
 }
 
 /** Returns one problem for each unknown key, and the problems of the alternative that has the value's type. */
-function flatten(issue: z.core.$ZodIssue, prefix: KeyPath): { path: KeyPath; message: string }[] {
+function flatten(issue: z.core.$ZodIssue, prefix: KeyPath): KeyProblem[] {
   const path = [...prefix, ...(issue.path as KeyPath)];
   if (issue.code === 'unrecognized_keys')
     return issue.message
       .split('\n')
-      .map((message, index) => ({ path: [...path, issue.keys[index] ?? ''], message }));
+      .map((message, index) => ({ path: [...path, issue.keys[index] ?? ''], message, mayBeContent: true }));
   const alternatives = issue.code === 'invalid_union' ? issue.errors : [];
   const inner = alternatives.find(([first]) => first?.code !== 'invalid_type' || first.path.length > 0);
-  return inner?.flatMap((each) => flatten(each, path)) ?? [{ path, message: issue.message }];
+  return (
+    inner?.flatMap((each) => flatten(each, path)) ?? [
+      { path, message: issue.message, mayBeContent: issue.input === null },
+    ]
+  );
 }

@@ -1,4 +1,5 @@
 import { symlinkSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { expect, test } from 'vitest';
@@ -11,7 +12,7 @@ import type { NodeDescription } from '../../model/node-agent.js';
 import { configurationFrom } from '../../run/configuration.js';
 import { configurationRefusal } from '../../run/decision.js';
 import { configurationDigestOf } from '../../transport/node-client/convert.js';
-import { ProfileFiles } from './files.js';
+import { describeReadError, ProfileFiles } from './files.js';
 import { loadProfiles } from './load.js';
 import { ProfileHelper } from './profile-helper.js';
 import { withKeyedRevision } from './secrets/digests.js';
@@ -138,6 +139,8 @@ test.each([
   ].map((content) => `files: [{ path: f, content: ${JSON.stringify(content)} }]`),
   'files: [{ path: f, content: a,planted }]',
   'configuration: { a: b,planted }',
+  'files: planted',
+  'certificate: { directory: a,planted }',
   'configuration: { a=planted: b }',
   'files: [{ path: f, template: "password planted\\n" }]',
   'files: [{ path: "{{ data.cell }}/", content: "" }]',
@@ -192,4 +195,11 @@ test('warns if secrets[identity] can select a secret that the profile shares', a
   expect((await load(file.replace('[', `[${own}, `))).warnings).toEqual([
     expect.stringContaining('a node named pw'),
   ]);
+});
+
+test('names the user who cannot read a file, and the fix', () => {
+  const { username, uid } = userInfo();
+  expect(describeReadError(Object.assign(new Error(), { code: 'EACCES' }))).toContain(
+    `is not readable by user ${username} (uid ${uid}); give that user read access`,
+  );
 });

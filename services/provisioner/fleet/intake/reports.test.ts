@@ -14,7 +14,12 @@ import type { Outcome } from '../../model/outcome.js';
 import { isOwnRunId, newMarkedRunId } from '../../model/run-id.js';
 
 const a = identity('a');
-const deferred: Outcome = { kind: 'DEFERRED', by: 'HELPER', message: 'known', retryAfterMs: undefined };
+const deferred: Outcome = {
+  kind: 'DEFERRED',
+  cause: 'HELPER_DEFERRED',
+  message: 'known',
+  retryAfterMs: undefined,
+};
 
 class Node extends FleetHarness {
   get record() {
@@ -73,7 +78,12 @@ it.each(['CONFIGURED', 'PERHAPS_CONFIGURED'] as const)(
 
 describe('a node that confirms an earlier run while a later one is in progress', () => {
   const paused: Outcome = { kind: 'CANCELLED', cause: 'PAUSED' };
-  const deferredBriefly: Outcome = { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 1_000 };
+  const deferredBriefly: Outcome = {
+    kind: 'DEFERRED',
+    cause: 'HELPER_DEFERRED',
+    message: '',
+    retryAfterMs: 1_000,
+  };
 
   async function confirmedDuringRun() {
     const node = new Node();

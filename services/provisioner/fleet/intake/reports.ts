@@ -2,10 +2,10 @@
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import { TtlCache } from '../../../../shared/async/ttl-cache.js';
+import { causes, findCause } from '../../../../shared/model/causes.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { isOpenToReport } from '../../history/records/apply-run-event.js';
-import { configuredElsewhere } from '../../history/records/record-change.js';
 import type { Binding } from '../../model/binding.js';
 import type { EventSink } from '../../model/event.js';
 import type { HostEvent, ProvisionedEvent } from '../../model/node-event.js';
@@ -172,7 +172,8 @@ function acceptsUnverified(record: NodeRecord | undefined, runId: RunId, isOwnRu
   if (!isOpenToReport(record)) return false;
   if (isOwnRun) return true;
   // A run from elsewhere must not override a result of this site. The fleet has applied the report itself already.
-  const hasFailed = record.reason !== '' && record.message !== configuredElsewhere.message;
+  const hasFailed =
+    record.reason !== '' && findCause(record.reason, record.cause) !== causes.CONFIGURED_ELSEWHERE;
   const isAwaited = record.state === 'AWAITING_CONFIRMATION';
   return !hasFailed && !isAwaited && !wasStopped(record) && lastFinishedRun(record)?.outcome !== 'DEFERRED';
 }

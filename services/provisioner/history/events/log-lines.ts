@@ -1,5 +1,6 @@
 // Writes a log line for each provisioning event. Operators' scripts match the message texts and the field names.
 
+import { shortRevision } from '../../../../shared/model/profiles-revision.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
 
@@ -105,7 +106,7 @@ function messageOf(event: LoggedEvent): string {
     case 'OPERATOR_REVOKED':
       return 'the key of an operator or a viewer was revoked';
     case 'PROFILES_PUBLISHED':
-      return `revision ${event.revision} of the profiles was published`;
+      return `revision ${shortRevision(event.revision)} of the profiles was published`;
     case 'TOKEN_ISSUED':
       return 'a provisioning token was issued';
     case 'TOKEN_REVOKED':

@@ -115,7 +115,16 @@ const cases: readonly (readonly [string, readonly RecordedEvent[], Partial<NodeR
   [
     'deferred after its rollback failed',
     [
-      ...[queued, started, provisioned, { ...first.ACTIVATION_FAILED, message: 'rollback failed: no nginx' }],
+      ...[
+        queued,
+        started,
+        provisioned,
+        {
+          ...first.ACTIVATION_FAILED,
+          cause: 'ROLLBACK_FAILED' as const,
+          message: 'rollback failed: no nginx',
+        },
+      ],
       ...[second.RUN_STARTED, { ...secondFailed, outcome: 'DEFERRED' } as const],
     ],
     { state: 'DEFERRED', reason: 'ROLLBACK_FAILED' },
@@ -185,4 +194,31 @@ it('keeps its record if a requested return and the start of its run are replayed
   const events = [{ ...returned, requestedBy: 'eve' }, second.RUN_STARTED];
   const record = recordAfter([...done, ...events]);
   expect(recordAfter(events, record)).toEqual(record);
+});
+
+describe('a refused machine', () => {
+  const refused = { ...failed, outcome: 'REFUSED', reason: 'NODE_REFUSED', message: 'not ours' } as const;
+  const retried = [queued, started, refused, queued, second.RUN_STARTED];
+  const released = { ...first.HOST_RELEASED, cause: 'GONE' } as const;
+
+  it.each([
+    { reason: 'UNREACHABLE', lastStep: 'IDENTIFY' },
+    { reason: 'RPC_FAILED', lastStep: 'GET_INVENTORY' },
+    { outcome: 'DEFERRED', reason: '', cause: 'NODE_DEFERRED', lastStep: 'GET_JWT' },
+  ] as const)('stays refused if it is deleted, and its retry ends with %j', (end) => {
+    expect(recordAfter([...retried, { ...secondFailed, ...end }, queued, released])).toMatchObject({
+      state: 'REFUSED',
+      message: 'not ours',
+    });
+  });
+
+  it.each([
+    { reason: 'UNREACHABLE', lastStep: 'CONFIGURE' },
+    { reason: 'TOKEN_INVALID', lastStep: 'GET_JWT' },
+  ] as const)('fails if its retry ends with %j', (end) => {
+    expect(recordAfter([...retried, { ...secondFailed, ...end }])).toMatchObject({
+      state: 'FAILED',
+      reason: end.reason,
+    });
+  });
 });

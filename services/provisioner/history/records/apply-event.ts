@@ -120,7 +120,11 @@ function changeOf(record: NodeRecord, event: RecordedEvent, at: number): Change 
       return { ...commanded(record, event, at), ...callEnded(record, event.runId) };
     case 'BINDING_CHANGED':
       if (event.change === 'RETIRED')
-        return { ...retired(`an operator retired the name (${event.by})`), retiredAt: at };
+        return {
+          ...retired(`an operator retired the name (${event.by})`),
+          retiredAt: at,
+          retiredBy: event.by,
+        };
       // The operator expects another machine, so its return is no surprise.
       return event.by !== '' && record.confirmed !== undefined
         ? { returnRequested: true, provisioned: undefined }
@@ -164,6 +168,7 @@ function queued(record: NodeRecord, event: EventOf<'HOST_QUEUED'>, at: number): 
     state: 'WAITING',
     // Only a name whose retirement the store has lost is queued.
     retiredAt: undefined,
+    retiredBy: undefined,
     expectConfigured: record.expectConfigured && !isReturn(record, event, at),
     unexpectedReturnAt: event.unexpectedReturn === true ? at : record.unexpectedReturnAt,
     nextRetryAt: undefined,

@@ -1,11 +1,13 @@
 // Computes how the events of a run change its node's record.
 
 import { activationReason } from '../../../../shared/model/activation-failure.js';
+import { findCause } from '../../../../shared/model/causes.js';
 import type { BootId, RunId } from '../../../../shared/model/identity.js';
 import type { EventOf } from '../../model/event.js';
 import { lastUnconfirmedRun, maxConsecutiveUpgrades, recentUpgrades } from '../../model/node-past.js';
 import {
   findRun,
+  isRefusedNewcomer,
   lastDeliveredRun,
   lastFinishedRun,
   type NodeRecord,
@@ -98,6 +100,8 @@ function countsAfter(
 }
 
 function resultOf(record: NodeRecord, event: EventOf<'RUN_FINISHED'>, message: string): Partial<NodeRecord> {
+  // A refused machine is retried, and must not become a failure when its owner deletes it.
+  if (isRefusedNewcomer(record) && hasLeftBeforeDecision(event)) return { state: 'REFUSED' };
   switch (event.outcome) {
     case 'PROVISIONED':
       // A run that skips a boot that is already provisioned has no confirmation of its own to wait for.
@@ -109,7 +113,7 @@ function resultOf(record: NodeRecord, event: EventOf<'RUN_FINISHED'>, message: s
     case 'DEFERRED':
       return { state: event.outcome, reason: '', message };
     case 'REFUSED':
-      return { state: 'REFUSED', reason: event.reason, message };
+      return { state: 'REFUSED', reason: event.reason, cause: event.cause, message };
     case 'FAILED':
     case 'UPGRADE_FAILED':
       return failed(event.reason, message);
@@ -119,6 +123,12 @@ function resultOf(record: NodeRecord, event: EventOf<'RUN_FINISHED'>, message: s
     case 'CANCELLED':
       return { state: idleState(record) };
   }
+}
+
+const stepsBeforeDecision = ['IDENTIFY', 'GET_JWT', 'ENROL', 'GENERATE_KEY', 'GET_INVENTORY', 'GENERATE_CSR'];
+
+function hasLeftBeforeDecision({ reason, cause, lastStep = 'IDENTIFY' }: EventOf<'RUN_FINISHED'>): boolean {
+  return findCause(cause ?? reason)?.mayHaveLeft === true && stepsBeforeDecision.includes(lastStep);
 }
 
 /** Returns false if a self-reported confirmation must not change the record. */
@@ -204,7 +214,7 @@ export function rolledBack(record: NodeRecord, event: EventOf<'ACTIVATION_FAILED
   if (backoffMs === undefined) return change;
   return {
     ...change,
-    ...failed(activationReason(event.message), storableText(event.message, maxMessageLength)),
+    ...failed(activationReason(event.cause), storableText(event.message, maxMessageLength), event.cause),
     expectConfigured: false,
     nextRetryAt: at + Math.floor(backoffMs),
     released: undefined,

@@ -26,6 +26,7 @@ export function applyToRun(run: RecordedRun, event: ProvisioningEvent, at: numbe
         endedAt: at,
         durationMs: Math.round(event.durationMs),
         reason: event.reason,
+        cause: event.cause,
         message: storableText(event.message, maxMessageLength),
         lastStep: event.lastStep ?? run.lastStep,
         unsettled: event.unsettled,
@@ -39,7 +40,13 @@ export function applyToRun(run: RecordedRun, event: ProvisioningEvent, at: numbe
       return run.confirmation === undefined ? { ...run, confirmation: 'MISSED', confirmationAt: at } : run;
     case 'ACTIVATION_FAILED': {
       const activationMessage = storableText(event.message, maxActivationMessageLength);
-      return { ...run, confirmation: 'ACTIVATION_FAILED', confirmationAt: at, activationMessage };
+      return {
+        ...run,
+        confirmation: 'ACTIVATION_FAILED',
+        confirmationAt: at,
+        activationCause: event.cause,
+        activationMessage,
+      };
     }
     default:
       return run;

@@ -1,6 +1,5 @@
 // Computes how updates, renewals and check-ins change a node's record. They never change its state.
 
-import { isFallback } from '../../../../shared/model/agent-upgrade.js';
 import type { RunId } from '../../../../shared/model/identity.js';
 import { credentialId } from '../../../../shared/model/installation.js';
 import type { EventOf } from '../../model/event.js';
@@ -90,18 +89,17 @@ export function updated(
         // If the update has kept a certificate whose renewal fails, `renewalFailures` still shows that.
         ...(!event.renewal && record.renewal?.state === 'FAILED' && { renewal: undefined }),
       };
-    case 'UPDATE_FAILED':
+    case 'UPDATE_FAILED': {
+      const failed = moved('FAILED', {
+        reason: event.reason,
+        failureCause: event.cause,
+        message: event.message,
+      });
       // Only a fallback can follow a confirmation.
-      if (isFallback(event.message))
-        return {
-          ...moved('FAILED', { reason: event.reason, message: event.message }),
-          ...fellBack(record, event, at),
-        };
+      if (event.cause === 'AGENT_FELL_BACK') return { ...failed, ...fellBack(record, event, at) };
       if (run === undefined || run.state === 'CONFIRMED') return undefined;
-      return {
-        ...moved('FAILED', { reason: event.reason, message: event.message }),
-        ...(event.reason === 'ROLLBACK_FAILED' && { rollbackFailedAt: at }),
-      };
+      return { ...failed, ...(event.reason === 'ROLLBACK_FAILED' && { rollbackFailedAt: at }) };
+    }
   }
 }
 
@@ -111,7 +109,7 @@ function isOnRequest({ cause }: RecordedUpdate): boolean {
 
 /** Notes a failure for each credential of the renewal that needs one. */
 function renewalFailed({ installation, renewalFailures = [] }: NodeRecord, renewal: RecordedUpdate): Change {
-  const { runId, since, reason, message, credentials } = renewal;
+  const { runId, since, reason, failureCause, message, credentials } = renewal;
   if (concernsWholeNode(reason)) return undefined;
   const wasAlone = credentials?.length === 1;
   const failures = installation?.credentials.flatMap((credential): RenewalFailure | [] => {
@@ -122,14 +120,24 @@ function renewalFailed({ installation, renewalFailures = [] }: NodeRecord, renew
     const wasRequested = isOnRequest(renewal) || last?.wasRequested === true;
     if (!wasRequested && !isRenewable(credential, since)) return last ?? [];
     // A run fails twice if the node reports its rollback after the timeout.
-    if (last?.runId === runId) return { ...last, since, reason, message };
+    if (last?.runId === runId) return { ...last, since, reason, failureCause, message };
     const { attempts = 0, groupAttempts = 0 } = last ?? {};
     const counts = {
       attempts: wasAlone ? attempts + 1 : attempts,
       groupAttempts: wasAlone ? 0 : groupAttempts + 1,
       rejections: countRejections(installation, last, reason, wasAlone),
     };
-    return { kind, ...(name && { name }), ...counts, runId, since, reason, message, wasRequested };
+    return {
+      kind,
+      ...(name && { name }),
+      ...counts,
+      runId,
+      since,
+      reason,
+      failureCause,
+      message,
+      wasRequested,
+    };
   });
   return { renewalFailures: failures };
 }

@@ -19,6 +19,7 @@ export function newRecord(identity: Identity, at: number): NodeRecord {
     firstSeenAt: at,
     updatedAt: at,
     reason: '',
+    cause: undefined,
     message: '',
     run: undefined,
     previousRun: undefined,
@@ -69,6 +70,7 @@ export function newRecord(identity: Identity, at: number): NodeRecord {
     released: undefined,
     loop: undefined,
     retiredAt: undefined,
+    retiredBy: undefined,
     conflict: undefined,
   };
 }
@@ -125,6 +127,7 @@ export const gone: Partial<NodeRecord> = failed(
 export const configuredElsewhere: Partial<NodeRecord> = failed(
   'NOT_PROVISIONING',
   'the node started with a configuration from elsewhere',
+  'CONFIGURED_ELSEWHERE',
 );
 
 export function retired(message: string): Partial<NodeRecord> {
@@ -137,6 +140,6 @@ export function retired(message: string): Partial<NodeRecord> {
   };
 }
 
-export function failed(reason: string, message: string): Pick<NodeRecord, 'state' | 'reason' | 'message'> {
-  return { state: 'FAILED', reason, message };
+export function failed(reason: string, message: string, cause?: string): Partial<NodeRecord> {
+  return { state: 'FAILED', reason, cause, message };
 }

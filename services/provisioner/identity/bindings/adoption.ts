@@ -8,7 +8,6 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { needsProof } from '../../model/binding.js';
 import type { Deliveries } from '../../model/delivery.js';
-import { issuerOutageOf } from '../../model/join.js';
 import type { Dial, NodeAgent, NodeDescription } from '../../model/node-agent.js';
 import type { NodeEvent, SightedNode } from '../../model/node-event.js';
 import type { RecordOf } from '../../model/node-record.js';
@@ -109,7 +108,7 @@ export class Adoption {
       attempt: async (signal) => {
         const failure = await this.#attempt(node, signal);
         // The node has answered, and one that does not check in would cause no later attempt.
-        if (issuerOutageOf(failure?.why) !== undefined) deadline = clock.monotonic() + retryForMs;
+        if (failure?.cause === 'ISSUER_UNAVAILABLE') deadline = clock.monotonic() + retryForMs;
         return failure;
       },
       mayRetry: () => clock.monotonic() < deadline,

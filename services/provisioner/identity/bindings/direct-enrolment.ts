@@ -40,6 +40,7 @@ export async function enrolDirectly(
   if (result.kind === 'BOUND') return undefined;
   return {
     why: result.message,
+    cause: result.kind === 'DEFERRED' ? result.cause : result.reason,
     isTransient: result.kind === 'DEFERRED' && result.retryAfterMs !== undefined,
   };
 }

@@ -166,7 +166,7 @@ export class Enroller implements RunBindings {
     if (reason === 'TOKEN_REVOKED') await this.#recordToken(node, token);
     const isReserved = reservations.get(node.identity) === node.nodeKey;
     if (isReserved && (hasFailed || isOutage)) reservations.release(node.identity);
-    return isOutage ? deferral(message, this.#issuerBackoff.next(node)) : toRejection(error);
+    return isOutage ? deferral(reason, message, this.#issuerBackoff.next(node)) : toRejection(error);
   }
 
   /** Stores the first token that an approved machine presents. If the store fails, its next run tries again. */

@@ -14,8 +14,8 @@ export async function recordedRetirements(
   events: Pick<RecordedEventSource, 'after' | 'position'> | undefined,
 ): Promise<Map<Identity, Retirement>> {
   const found = new Map<Identity, Retirement>();
-  for (const { identity, retiredAt: at, message } of records)
-    if (at !== undefined) found.set(identity, { at, by: /\((.*)\)$/s.exec(message)?.[1] ?? 'an operator' });
+  for (const { identity, retiredAt: at, retiredBy: by = 'an operator' } of records)
+    if (at !== undefined) found.set(identity, { at, by });
   if (events === undefined) return found;
   const start = Math.max(0, events.position().sequence - maxSearchedEvents);
   const recorded = new Set<string>(records.map(({ identity }) => identity));

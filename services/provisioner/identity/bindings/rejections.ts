@@ -2,7 +2,7 @@
 
 import { messageOf } from '../../../../shared/errors.js';
 import { proofOutdated, type Rejection } from '../../model/binding.js';
-import type { FailureReason } from '../../model/outcome.js';
+import type { DeferralCause, FailureReason } from '../../model/outcome.js';
 import type { ProofDue } from '../../model/run-bindings.js';
 
 const storeRetryMs = 5_000;
@@ -37,13 +37,18 @@ export function waitsForOperator(reason: string): reason is 'APPROVAL_REQUIRED' 
 export function toRejection(error: unknown): Rejection {
   if (error instanceof ProofDueError) return proofOutdated;
   if (!(error instanceof RejectedError))
-    return deferral(`cannot use the store of bindings: ${messageOf(error)}`, storeRetryMs);
+    return deferral(
+      'STORE_UNAVAILABLE',
+      `cannot use the store of bindings: ${messageOf(error)}`,
+      storeRetryMs,
+    );
   const { reason, message } = error;
-  if (waitsForOperator(reason) || reason === 'ISSUER_UNAVAILABLE') return deferral(message, undefined);
+  if (waitsForOperator(reason) || reason === 'ISSUER_UNAVAILABLE')
+    return deferral(reason, message, undefined);
   return { kind: 'FAILED', reason, message };
 }
 
 /** @param retryAfterMs undefined retries at the next sighting */
-export function deferral(message: string, retryAfterMs: number | undefined): Rejection {
-  return { kind: 'DEFERRED', by: 'ENROLMENT', message, retryAfterMs };
+export function deferral(cause: DeferralCause, message: string, retryAfterMs: number | undefined): Rejection {
+  return { kind: 'DEFERRED', cause, message, retryAfterMs };
 }

@@ -1,6 +1,6 @@
 // Defines the provisioner's Prometheus metrics.
 
-import { activationReason } from '../../../../shared/model/activation-failure.js';
+import { helperFailures, runFailures, upgradeFailures } from '../../../../shared/model/causes.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import type { HelperObservation } from '../../configuration/helper/site-helper.js';
 import { hostStates } from '../../fleet/admission.js';
@@ -8,12 +8,7 @@ import type { FleetStatus } from '../../fleet/fleet.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
 import type { CallCode } from '../../model/node-agent.js';
 import type { NodeEvent } from '../../model/node-event.js';
-import type {
-  FailureReason,
-  HelperFailureReason,
-  OutcomeKind,
-  UpgradeFailureReason,
-} from '../../model/outcome.js';
+import type { FailureReason, OutcomeKind, UpgradeFailureReason } from '../../model/outcome.js';
 import { type RefusalReason, refusalReason } from '../../model/outcome.js';
 import type { AttemptObserver, NodeRpc } from '../../transport/node-client/node-client.js';
 import type { EventLogStatus } from '../status/status.js';
@@ -60,7 +55,7 @@ export function createMeters(metrics: Metrics): Meters {
     help: 'Finished runs by outcome. FAILED, UPGRADE_FAILED and REFUSED runs also have a reason.',
     labels: {
       outcome: keys(outcomes),
-      reason: ['', refusalReason, ...keys(reasons), ...keys(upgradeReasons)],
+      reason: ['', refusalReason, ...keys(runFailures), ...keys(upgradeFailures)],
     },
     only: runSeries,
   });
@@ -88,7 +83,7 @@ export function createMeters(metrics: Metrics): Meters {
   const helperErrors = metrics.counter({
     name: 'helper_errors_total',
     help: 'Helper calls without a usable reply, by reason.',
-    labels: { reason: keys(helperReasons) },
+    labels: { reason: keys(helperFailures) },
   });
   const confirmed = metrics.counter({
     name: 'confirmed_total',
@@ -134,7 +129,7 @@ export function createMeters(metrics: Metrics): Meters {
           return;
         case 'ACTIVATION_FAILED':
           activationFailures.inc();
-          if (activationReason(event.message) === 'ROLLBACK_FAILED') rollbackFailures.inc();
+          if (event.cause === 'ROLLBACK_FAILED') rollbackFailures.inc();
           return;
         default:
       }
@@ -225,66 +220,6 @@ const outcomes: Readonly<Record<OutcomeKind, true>> = {
   CANCELLED: true,
 };
 
-const helperReasons: Readonly<Record<HelperFailureReason, true>> = {
-  HELPER_TIMEOUT: true,
-  HELPER_EXIT: true,
-  HELPER_EMPTY: true,
-  HELPER_INVALID: true,
-  HELPER_TOO_LARGE: true,
-  HELPER_NOT_FOUND: true,
-};
-
-const reasons: Readonly<Record<FailureReason, true>> = {
-  UNREACHABLE: true,
-  IDENTITY_MISMATCH: true,
-  NOT_PROVISIONING: true,
-  FEATURE_MISSING: true,
-  PROOF_INVALID: true,
-  SECRET_MISMATCH: true,
-  RPC_FAILED: true,
-  MESSAGE_TOO_LARGE: true,
-  REPLY_INVALID: true,
-  RUN_TIMEOUT: true,
-  TOKEN_INVALID: true,
-  TOKEN_REVOKED: true,
-  IDENTITY_NOT_ALLOWED: true,
-  TOKEN_EXHAUSTED: true,
-  KEY_MISMATCH: true,
-  KEY_REQUIRED: true,
-  NODE_RETIRED: true,
-  BINDINGS_LIMIT: true,
-  TPM_UNAVAILABLE: true,
-  TPM_MISMATCH: true,
-  TPM_CERTIFICATE_INVALID: true,
-  TPM_NOT_LISTED: true,
-  JOIN_JWT_MISSING: true,
-  JOIN_JWT_INVALID: true,
-  JOIN_CLAIM_MISMATCH: true,
-  JOIN_NAME_MISMATCH: true,
-  JOIN_RULE_UNKNOWN: true,
-  KEY_PROOF_INVALID: true,
-  KEY_CHANGED: true,
-  CSR_INVALID: true,
-  CSR_DENIED: true,
-  CERTIFICATE_DENIED: true,
-  PROFILE_FAILED: true,
-  SECRET_MISSING: true,
-  EMPTY_CONFIGURATION: true,
-  KEY_INVALID: true,
-  SERVER_CLAIMS_EXPIRED: true,
-  SIGNING_FAILED: true,
-  FENCE_AHEAD: true,
-  PROVISIONING_ENABLED: true,
-  RESTARTED_UNCONFIGURED: true,
-  ...helperReasons,
-};
-
-const upgradeReasons: Readonly<Record<UpgradeFailureReason, true>> = {
-  UPGRADE_REFUSED: true,
-  UPGRADE_RPC_FAILED: true,
-  UPGRADE_LOOP: true,
-};
-
 const rpcs: Readonly<Record<NodeRpc, true>> = {
   Identify: true,
   GetJwt: true,
@@ -333,10 +268,10 @@ const runSeries: readonly {
   ...keys(outcomes)
     .filter((outcome) => outcome !== 'FAILED' && outcome !== 'UPGRADE_FAILED')
     .map((outcome) => ({ outcome, reason: outcome === 'REFUSED' ? refusalReason : '' }) as const),
-  ...keys(upgradeReasons).map((reason) => ({ outcome: 'UPGRADE_FAILED' as const, reason })),
-  ...keys(reasons).map((reason) => ({ outcome: 'FAILED' as const, reason })),
+  ...keys(upgradeFailures).map((reason) => ({ outcome: 'UPGRADE_FAILED' as const, reason })),
+  ...keys(runFailures).map((reason) => ({ outcome: 'FAILED' as const, reason })),
 ];
 
-function keys<K extends string>(record: Readonly<Record<K, true>>): K[] {
+function keys<K extends string>(record: Readonly<Record<K, unknown>>): K[] {
   return Object.keys(record) as K[];
 }

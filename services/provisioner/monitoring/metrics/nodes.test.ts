@@ -3,9 +3,11 @@ import type { RunId } from '../../../../shared/model/identity.js';
 import { Metrics } from '../../../../shared/telemetry/metrics.js';
 import { watchOf } from '../../../../test/support/diagnosis.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import { identity } from '../../../../test/support/node-events.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
 import type { ProvisioningEvent } from '../../model/event.js';
 import type { NodeRecord } from '../../model/node-record.js';
+import { HealthCache } from '../../selection/health-cache.js';
 import { createNodeMetrics } from './nodes.js';
 
 /** Each node has its state, and the seconds until its credentials expire. They were issued an hour ago. */
@@ -20,10 +22,11 @@ function started(nodes: readonly [NodeRecord['state'], number?][]) {
   );
   const metrics = new Metrics({ site: 'lab', service: 'provisioner', processMetrics: false });
   const [all, warn] = [vi.fn(() => records), vi.fn()];
+  const get = (name: string) => records.find((record) => record.identity === name);
+  const owned = { all, get, size: records.length, partitions: [] };
   const { close, publish } = createNodeMetrics({
     metrics,
-    records: { all },
-    site: watchOf(clock),
+    health: new HealthCache({ records: owned, site: watchOf(clock), clock }),
     clock,
     log: { warn },
   });
@@ -31,7 +34,7 @@ function started(nodes: readonly [NodeRecord['state'], number?][]) {
     (await metrics.registry.metrics())
       .replaceAll(/slipway_provisioner_|,site="lab"|\{site="lab"\}/g, '')
       .split('\n');
-  return { clock, all, warn, close, publish, scrape };
+  return { clock, records, all, warn, close, publish, scrape };
 }
 
 it('counts states and credentials in one pass, and ignores the credentials of shut-down nodes', async () => {
@@ -96,7 +99,7 @@ it('counts each update and renewal when it has a result', async () => {
 });
 
 it('counts conditions, clones and unusable credentials', async () => {
-  const { scrape, all, clock } = started([]);
+  const { scrape, records, clock } = started([]);
   const runId = 'r1' as RunId;
   const installation = {
     runId,
@@ -114,10 +117,12 @@ it('counts conditions, clones and unusable credentials', async () => {
     checkIn: { at: clock.now() - 3 * 3_600_000, trustedCas: [], caStatement: 0 },
     conflict: { at: clock.now(), address: 'a:1', newcomerAddress: 'b:1' },
   });
-  all.mockReturnValue([
-    record,
-    { ...record, conflict: undefined, checkIn: { at: clock.now(), trustedCas: [], caStatement: 0 } },
-  ]);
+  records.push(record, {
+    ...record,
+    identity: identity('n2'),
+    conflict: undefined,
+    checkIn: { at: clock.now(), trustedCas: [], caStatement: 0 },
+  });
   expect(await scrape()).toEqual(
     expect.arrayContaining([
       'nodes_by_condition{condition="OUTDATED"} 2',

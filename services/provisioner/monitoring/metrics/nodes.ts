@@ -1,57 +1,53 @@
 // Provides the metrics about the nodes that this process owns, and warns while some have expired credentials.
 
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
-import { isWithdrawn } from '../../../../shared/model/withdrawn-update.js';
+import { isWithdrawn } from '../../../../shared/model/causes.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import type { Diagnose } from '../../diagnosis/diagnose.js';
-import { driftOf, driftReasons } from '../../diagnosis/problems.js';
+import { driftReasons } from '../../diagnosis/problems.js';
 import { type FindingCode, findingCodes } from '../../diagnosis/rules.js';
-import type { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { EventSink } from '../../model/event.js';
 import { healths } from '../../model/finding.js';
-import { type NodeRecord, nodeConditions, nodeStates } from '../../model/node-record.js';
+import { nodeConditions, nodeStates } from '../../model/node-record.js';
+import type { HealthCache } from '../../selection/health-cache.js';
+import { sumByKey, type Tally } from '../../selection/tally.js';
 
 export interface NodeMetricsOptions {
   readonly metrics: Metrics;
-  readonly records: { all(): Iterable<NodeRecord> };
-  readonly site: Pick<SiteWatch, 'cached'>;
+  readonly health: Pick<HealthCache, 'currentSync' | 'recent'>;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'warn'>;
 }
 
 export interface NodeMetrics extends EventSink {
-  /** Counts the nodes with overdue and expired credentials, unless the last count is younger than `maxAgeMs`. */
-  alarms(maxAgeMs: number): Readonly<Record<'EXPIRING' | 'EXPIRED', number>>;
+  /** Counts the nodes with overdue and expired credentials. */
+  alarms(): Readonly<Record<'EXPIRING' | 'EXPIRED', number>>;
   close(): void;
 }
 
-/** The gauges of one scrape share one pass over the records. */
-const cacheMs = 1_000;
 const checkIntervalMs = 60_000;
 
 /** Registers the metrics, and checks for expired credentials until it is closed. */
-export function createNodeMetrics({ metrics, records, site, clock, log }: NodeMetricsOptions): NodeMetrics {
+export function createNodeMetrics({ metrics, health: cache, clock, log }: NodeMetricsOptions): NodeMetrics {
+  let expired = 0;
   const warning = new ThrottledWarning(clock, (message) =>
-    log.warn({ event: 'node_credentials_expired', count: cached?.findings.CREDENTIALS_EXPIRED }, message),
+    log.warn({ event: 'node_credentials_expired', count: expired }, message),
   );
-  let cached: Tally | undefined;
-  let cachedAt = 0;
-  const current = (maxAgeMs = cacheMs): Tally => {
-    if (cached !== undefined && clock.monotonic() - cachedAt < maxAgeMs) return cached;
-    cached = tally(records.all(), site.cached());
-    cachedAt = clock.monotonic();
-    if (cached.findings.CREDENTIALS_EXPIRED > 0)
+  const warnOfExpired = (tally: Tally): Tally => {
+    expired = nodesWith('CREDENTIALS_EXPIRED', tally);
+    if (expired > 0)
       warning.record(() => 'nodes have expired credentials; slipway fleet --expires-within 0s lists them');
-    return cached;
+    return tally;
   };
+  const current = () => warnOfExpired(cache.currentSync());
   metrics.gauge({
     name: 'nodes',
     help: 'Nodes that this provisioner owns, by state.',
     labels: { state: nodeStates },
     read: (set) => {
-      for (const state of nodeStates) set({ state }, current().states[state]);
+      const counts = sumByKey(current().summary.cells.map(({ state, count }) => [state, count]));
+      for (const state of nodeStates) set({ state }, counts.get(state) ?? 0);
     },
   });
   metrics.gauge({
@@ -59,7 +55,8 @@ export function createNodeMetrics({ metrics, records, site, clock, log }: NodeMe
     help: 'Nodes that this provisioner owns, by health.',
     labels: { health: healths },
     read: (set) => {
-      for (const health of healths) set({ health }, current().healths[health]);
+      const counts = sumByKey(current().summary.cells.map(({ health, count }) => [health, count]));
+      for (const health of healths) set({ health }, counts.get(health) ?? 0);
     },
   });
   metrics.gauge({
@@ -67,30 +64,32 @@ export function createNodeMetrics({ metrics, records, site, clock, log }: NodeMe
     help: 'Nodes that have a finding, by its code.',
     labels: { code: findingCodes },
     read: (set) => {
-      for (const code of findingCodes) set({ code }, current().findings[code]);
+      const tally = current();
+      for (const code of findingCodes) set({ code }, nodesWith(code, tally));
     },
   });
   metrics.gauge({
     name: 'node_credential_expiry_seconds',
     help: 'Seconds until the first credential of a node expires; negative if expired, +Inf if there is none.',
-    read: () => (current().earliest - clock.now()) / 1000,
+    read: () => (current().firstExpiryAt - clock.now()) / 1000,
   });
   metrics.gauge({
     name: 'nodes_expiring',
     help: 'Nodes whose credentials are past five sixths of their lifetime and have not expired.',
-    read: () => current().findings.CREDENTIALS_EXPIRING,
+    read: () => nodesWith('CREDENTIALS_EXPIRING', current()),
   });
   metrics.gauge({
     name: 'nodes_expired',
     help: 'Nodes whose credentials have expired.',
-    read: () => current().findings.CREDENTIALS_EXPIRED,
+    read: () => nodesWith('CREDENTIALS_EXPIRED', current()),
   });
   metrics.gauge({
     name: 'nodes_by_condition',
     help: 'Confirmed nodes that check in, by how their installation compares with what the site would deliver.',
     labels: { condition: nodeConditions },
     read: (set) => {
-      for (const condition of nodeConditions) set({ condition }, current().conditions[condition]);
+      const counts = current().conditions;
+      for (const condition of nodeConditions) set({ condition }, counts.get(condition) ?? 0);
     },
   });
   metrics.gauge({
@@ -98,28 +97,29 @@ export function createNodeMetrics({ metrics, records, site, clock, log }: NodeMe
     help: 'Outdated and unknown nodes that have checked in within two hours, by reason.',
     labels: { reason: driftReasons },
     read: (set) => {
-      for (const reason of driftReasons) set({ reason }, current().drift[reason]);
+      const counts = current().drift;
+      for (const reason of driftReasons) set({ reason }, counts.get(reason) ?? 0);
     },
   });
   metrics.gauge({
     name: 'nodes_cloned',
     help: 'Confirmed nodes whose name a second machine has used in the last 16 minutes.',
-    read: () => current().findings.CLONE_RUNNING,
+    read: () => nodesWith('CLONE_RUNNING', current()),
   });
   metrics.gauge({
     name: 'nodes_with_unusable_credentials',
     help: 'Nodes with a credential that is missing, for another key or not yet valid.',
-    read: () => current().findings.CREDENTIALS_UNUSABLE,
+    read: () => nodesWith('CREDENTIALS_UNUSABLE', current()),
   });
   const schedule = (): Timer =>
     clock.setTimer(checkIntervalMs, () => {
-      current();
+      alarms();
       timer = schedule();
     });
   let timer = schedule();
-  const alarms = (maxAgeMs: number) => {
-    const { findings } = current(maxAgeMs);
-    return { EXPIRING: findings.CREDENTIALS_EXPIRING, EXPIRED: findings.CREDENTIALS_EXPIRED };
+  const alarms = () => {
+    const tally = warnOfExpired(cache.recent());
+    return { EXPIRING: nodesWith('CREDENTIALS_EXPIRING', tally), EXPIRED: expired };
   };
   return { publish: updateCounter(metrics), alarms, close: () => timer.cancel() };
 }
@@ -144,34 +144,6 @@ function updateCounter(metrics: Metrics): EventSink['publish'] {
   };
 }
 
-type Tally = ReturnType<typeof tally>;
-
-function tally(records: Iterable<NodeRecord>, diagnose: Diagnose) {
-  const totals = {
-    states: zeroCounts(nodeStates),
-    healths: zeroCounts(healths),
-    findings: zeroCounts(findingCodes),
-    conditions: zeroCounts(nodeConditions),
-    drift: zeroCounts(driftReasons),
-    earliest: Infinity,
-  };
-  for (const record of records) {
-    const { state, credentialExpiresAt = Infinity } = record;
-    const { health, findings, condition } = diagnose(record);
-    totals.states[state] += 1;
-    totals.healths[health] += 1;
-    if (condition !== undefined) totals.conditions[condition.condition] += 1;
-    // Retired nodes have this state too.
-    if (state !== 'SHUT_DOWN') totals.earliest = Math.min(totals.earliest, credentialExpiresAt);
-    if (findings.length === 0) continue;
-    const codes = new Set<FindingCode>(findings.map(({ code }) => code));
-    for (const code of codes) totals.findings[code] += 1;
-    const drift = driftOf(findings);
-    if (drift !== undefined && !codes.has('NOT_CHECKING_IN')) totals.drift[drift] += 1;
-  }
-  return totals;
-}
-
-function zeroCounts<Key extends string>(keys: readonly Key[]): Record<Key, number> {
-  return Object.fromEntries(keys.map((key) => [key, 0])) as Record<Key, number>;
+function nodesWith(code: FindingCode, { summary }: Tally): number {
+  return summary.groups.find(({ first }) => first.code === code)?.count ?? 0;
 }

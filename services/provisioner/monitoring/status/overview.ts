@@ -110,7 +110,6 @@ export class Overview implements EventSink {
       suspendedReason: this.#options.suspendedReason?.(),
       breaker: breaker.status,
       workers: { busy: fleet.status.busyWorkers, total: bounds.workers },
-      runsPerSecond: this.#counters.perSecond.runs,
       intervalMs: freshness.intervalMs,
       discoveryMissing: sightings.disconnectedReason,
       queueLimit: bounds.queueLimit,

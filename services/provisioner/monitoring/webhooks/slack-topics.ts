@@ -1,6 +1,6 @@
 // Describes an event for a chat room, and selects the events that a Slack webhook sends if it has no filter.
 
-import { isWithdrawn } from '../../../../shared/model/withdrawn-update.js';
+import { isWithdrawn } from '../../../../shared/model/causes.js';
 import type { SiteProblem } from '../../model/problem.js';
 import type { CloudEvent } from './cloud-events.js';
 

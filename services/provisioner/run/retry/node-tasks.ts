@@ -11,6 +11,7 @@ import { isTransient, showsAnotherCertificate } from './retry-policy.js';
 /** Why an attempt failed, and whether another may succeed. */
 export interface TaskFailure {
   readonly why: string;
+  readonly cause?: string;
   readonly isTransient: boolean;
 }
 

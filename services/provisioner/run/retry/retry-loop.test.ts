@@ -151,7 +151,7 @@ describe('STOPPING', () => {
     harness.node.fault(rpc, fail(status('FAILED_PRECONDITION', { reason: 'STOPPING' })));
     expect((await harness.run()).outcome).toMatchObject({
       kind: 'DEFERRED',
-      by: 'NODE',
+      cause: 'NODE_DEFERRED',
       retryAfterMs: undefined,
     });
   });

@@ -48,7 +48,7 @@ export const takenOver: Outcome = {
 /** The outcome if the node is stopping or restarting for a reason other than this run. */
 export const aboutToStop: Outcome = {
   kind: 'DEFERRED',
-  by: 'NODE',
+  cause: 'NODE_DEFERRED',
   message: 'the node is about to stop or to restart',
   retryAfterMs: undefined,
 };
@@ -139,7 +139,10 @@ export function classifyFailure(failure: CallFailure, context: RetryContext): Re
   // RESTART is never deferred, so that a reachable node is not left configured but not restarted.
   if (waitMs > maxWaitMs && step !== 'RESTART') {
     const message = describe(failure);
-    return { kind: 'END', outcome: { kind: 'DEFERRED', by: 'NODE', message, retryAfterMs: waitMs } };
+    return {
+      kind: 'END',
+      outcome: { kind: 'DEFERRED', cause: 'NODE_DEFERRED', message, retryAfterMs: waitMs },
+    };
   }
   if (failure.reason === 'LOCKED' && lockedForMs + waitMs > maxWaitMs) return failed;
   return { kind: 'RETRY', waitMs: Math.min(waitMs, maxWaitMs) };

@@ -2,7 +2,7 @@
 // to keep.
 
 import { credentialId, describeCredential, kindOf } from '../../../../shared/model/installation.js';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
+import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from '../../model/delivery.js';
 import type { DeliveryMatch } from '../../model/delivery-match.js';
 import {
@@ -138,7 +138,12 @@ function checkSecrets(
 }
 
 function profilesChanged(planned: string, used: string): UpdateVerdict {
-  return failed('PROFILES_CHANGED', `the profiles have changed from revision ${planned} to ${used}`);
+  if (withoutSecrets(planned) === withoutSecrets(used))
+    return failed('PROFILES_CHANGED', 'the secrets have changed');
+  return failed(
+    'PROFILES_CHANGED',
+    `the profiles have changed from revision ${shortRevision(planned)} to ${shortRevision(used)}`,
+  );
 }
 
 function checkUpgrade({ settings, inventory }: RunContext, reply: HelperReply): UpdateVerdict | undefined {

@@ -89,5 +89,6 @@ function decided(reply: HelperReply): StepResult {
   if (reply.refuse) return { kind: 'COMPLETED', tries: 1, outcome: refusalOf(reply) };
   const deferral = deferralOf(reply);
   if (deferral === undefined) return { kind: 'COMPLETED', tries: 1 };
-  return { kind: 'COMPLETED', tries: 1, outcome: { kind: 'DEFERRED', by: 'HELPER', ...deferral } };
+  const cause = reply.deferralCause ?? (reply.profile ? 'PROFILE_DEFERRED' : 'HELPER_DEFERRED');
+  return { kind: 'COMPLETED', tries: 1, outcome: { kind: 'DEFERRED', cause, ...deferral } };
 }

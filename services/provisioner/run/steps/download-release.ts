@@ -34,7 +34,10 @@ export async function downloadRelease(run: RunContext, maxAttempts: number): Pro
     if (run.clock.monotonic() >= deadline) {
       if (run.task.update !== undefined) return endUpdate({ kind: 'DOWNLOADING', progress });
       const message = downloadDeferral(progress);
-      return { kind: 'ENDED', outcome: { kind: 'DEFERRED', by: 'DOWNLOAD', message, retryAfterMs } };
+      return {
+        kind: 'ENDED',
+        outcome: { kind: 'DEFERRED', cause: 'AGENT_DOWNLOADING', message, retryAfterMs },
+      };
     }
     await wait(run, pollMs);
   }

@@ -32,7 +32,10 @@ export async function issueCertificates(run: RunContext): Promise<StepResult> {
         willRetry: false,
         durationMs,
       });
-      return { kind: 'ENDED', outcome: { kind: 'DEFERRED', by: 'SIGNER', message, retryAfterMs: undefined } };
+      return {
+        kind: 'ENDED',
+        outcome: { kind: 'DEFERRED', cause: 'SIGNER_UNAVAILABLE', message, retryAfterMs: undefined },
+      };
     }
     case 'ISSUED':
       run.certificates = result;

@@ -82,5 +82,5 @@ export function orDeferral<T>(work: Promise<T>): Promise<T | Extract<StepResult,
 
 export function storeUnavailable(error: unknown): Rejection {
   const message = `cannot use the store: ${messageOf(error)}`;
-  return { kind: 'DEFERRED', by: 'ENROLMENT', message, retryAfterMs: storeRetryMs };
+  return { kind: 'DEFERRED', cause: 'STORE_UNAVAILABLE', message, retryAfterMs: storeRetryMs };
 }

@@ -44,8 +44,7 @@ export function createStatus(
         ...base.problemSources?.(),
         certificate: tls?.files,
         credentials: credentials(),
-        // A cache TTL of 1 ms per record keeps the cost of counting independent of the fleet's size.
-        nodes: nodeMetrics.alarms(records.size),
+        nodes: nodeMetrics.alarms(),
         isEnrolmentClosed: nodeKeys.enrolmentSwitch.isClosed,
       },
       clock.now(),

@@ -115,10 +115,11 @@ export function createRolloutSite(
 }
 
 export function createTracking(
-  { overrides, records, recordedEvents, events, clock, log }: Base,
+  { overrides, profiles, records, recordedEvents, events, clock, log }: Base,
   { dial, timeouts }: Network,
   { deliveries, owns }: Runs,
   { planner, basis }: Planners,
+  onChange: (identity: Identity) => void,
 ): { readonly tracker: InstallationTracker; readonly inspector: Inspector; readonly assessor: Assessor } {
   const logId = () => recordedEvents.position().logId;
   const inspector = new Inspector({ ...timeouts, dial, deliveries, clock, log });
@@ -126,6 +127,8 @@ export function createTracking(
     records,
     evaluator: planner.evaluator,
     basis,
+    profiles,
+    onChange,
     pollIntervalMs: overrides.assessmentPollMs,
     clock,
     log,
@@ -157,18 +160,27 @@ export function createPendingUpdates(base: Base): PendingUpdates {
 export function createSiteWatch(
   base: Base,
   { refusals, nodeKeys }: Network,
+  { breaker }: Runs,
   pending: PendingUpdates,
   isPaused: () => boolean,
   assessor: () => Assessor,
+  onChange: (identity: Identity) => void,
 ): SiteWatch {
   const { config, profiles, clock } = base;
   return new SiteWatch({
     listRefusals: (query) => refusals.list(query),
     ownRefusals: () => refusals.own.list({ identity: '', limit: Number.POSITIVE_INFINITY }).refusals,
     assessor,
+    onChange,
     loadRollouts: () => pending.load(),
     isEnrolmentClosed: () => nodeKeys.enrolmentSwitch.isClosed,
-    isPublishing: config.publish,
+    traits: {
+      hasProfiles: profiles !== undefined,
+      hasHelper: config.helper !== undefined,
+      isCluster: base.membership !== undefined,
+      isPublishing: config.publish,
+    },
+    isHelperFailing: () => breaker.status.open !== undefined,
     lacksRevision: () => profiles?.current.whyNone !== undefined,
     areProfilesInvalid: () => Boolean(profiles?.status.problem),
     isPaused,

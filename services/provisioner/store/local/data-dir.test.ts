@@ -23,7 +23,7 @@ describe('data_dir', () => {
   it('is rejected if a parent is a file', async () => {
     writeFileSync(join(folder, 'file'), '');
     await expect(prepareDataDir(join(folder, 'file/data'))).rejects.toThrow(
-      /data_dir .* cannot be written to/,
+      /data_dir .* cannot be written to.*uid \d+.* including its files$/,
     );
   });
 

@@ -5,6 +5,7 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { access, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { messageOf } from '../../../../shared/errors.js';
+import { processUser } from '../../../../shared/files/process-user.js';
 import { assertWritableFolder } from '../../../../shared/files/writable.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 
@@ -37,7 +38,7 @@ export function findDataDirProblem(
 }
 
 function describe(folder: string, error: unknown): string {
-  return `${folder} cannot be written to: ${messageOf(error)}; create it with write permission, or set another data_dir`;
+  return `${folder} cannot be written to: ${messageOf(error)}; make it a directory that ${processUser()} can write to, including its files`;
 }
 
 /** Avoids recursive mkdir, which loops forever under a folder that returns ENOENT, such as /proc. */

@@ -14,7 +14,7 @@ import type {
   RecordCount,
 } from '../node-record-store.js';
 import { matcherOf } from './record-filter.js';
-import { firstInOrder } from './record-order.js';
+import { type PagedRecords, RecordPager } from './record-order.js';
 
 // Node.js and Vitest disagree on the default export of a CommonJS package; require() works in both.
 const { default: BTree }: typeof sortedBtree = createRequire(import.meta.url)('sorted-btree');
@@ -24,6 +24,7 @@ export class MemoryRecordStore implements NodeRecordStore {
   /** Identities are ASCII, so JavaScript's string order is their byte order. */
   protected readonly records = new BTree<string, NodeRecord>();
   protected readonly positions = new Map<number, LogPosition>();
+  readonly #pager = new RecordPager();
 
   async load(partitions: readonly number[]): Promise<LoadedRecords> {
     const positions = new Map([...this.positions].filter(([partition]) => partitions.includes(partition)));
@@ -52,7 +53,11 @@ export class MemoryRecordStore implements NodeRecordStore {
     after: SortCursor | undefined,
     limit: number,
   ): Promise<NodeRecord[]> {
-    return firstInOrder([...this.#candidates(filter, '')].filter(matcherOf(filter)), order, after, limit);
+    const records: PagedRecords = {
+      all: () => this.#candidates(filter, ''),
+      get: (identity) => this.records.get(identity),
+    };
+    return this.#pager.page(records, filter, { order, after, limit }, matcherOf(filter));
   }
 
   async count(filter: NodeFilter): Promise<RecordCount[]> {

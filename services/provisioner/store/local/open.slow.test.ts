@@ -101,7 +101,7 @@ describe('the file of the event log', () => {
 
   it('is left untouched if it belongs to another site', async () => {
     await written();
-    await expectUntouched(() => open('another'), /belongs to site lab, not another; correct the site/);
+    await expectUntouched(() => open('another'), /belongs to site lab, not another; set site back to lab$/);
   });
 
   it('is quarantined if it belongs to another program', async () => {
@@ -173,7 +173,7 @@ describe('the file of the event log', () => {
 
   it('cannot be opened twice', async () => {
     await open();
-    await expect(open()).rejects.toThrow(/open in another process; stop that one/);
+    await expect(open()).rejects.toThrow(/open in another process; stop that one first$/);
     expect(warnings).toEqual([]);
   });
 

@@ -156,9 +156,7 @@ function assertUsable(result: InspectionResult, folder: string): void {
     case 'TAKEN':
       throw inUseError(folder);
     case 'FOREIGN':
-      throw new StartError(
-        `the event log in ${folder} cannot be opened: ${result.why}, or set another data_dir`,
-      );
+      throw new StartError(`the event log in ${folder} cannot be opened: ${result.why}`);
     case 'UNUSABLE':
       throw new UnusableError(result.why);
   }
@@ -168,16 +166,11 @@ function openError(folder: string, error: unknown): StartError {
   const full = isFull(error);
   const why = full ? describeWriteError(folder, error) : messageOf(error);
   const remedy = full ? 'make room' : 'fix the error';
-  return new StartError(
-    `the event log in ${folder} cannot be opened: ${why}; ${remedy}, or set another data_dir`,
-    { cause: error },
-  );
+  return new StartError(`the event log in ${folder} cannot be opened: ${why}; ${remedy}`, { cause: error });
 }
 
 function inUseError(folder: string): StartError {
-  return new LogInUseError(
-    `the event log in ${folder} is open in another process; stop that one, or set another data_dir`,
-  );
+  return new LogInUseError(`the event log in ${folder} is open in another process; stop that one first`);
 }
 
 /** Renames an unusable log's folder and returns the new path. */

@@ -34,7 +34,9 @@ export function validateOrigin(origin: LogOrigin | undefined, site: string): str
     );
   }
   if (origin.site !== site) {
-    throw new ForeignLogError(`it belongs to site ${origin.site}, not ${site}; correct the site setting`);
+    throw new ForeignLogError(
+      `it belongs to site ${origin.site}, not ${site}; set site back to ${origin.site}`,
+    );
   }
   return origin.logId;
 }

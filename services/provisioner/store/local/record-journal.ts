@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { addCauses } from '../../model/older-causes.js';
 import type { LoadedRecords, NodeRecordStore, RecordBatch } from '../node-record-store.js';
 import { type Activity, activityOf } from '../record-activity.js';
 import { JournalFile } from './journal-file.js';
@@ -115,7 +116,7 @@ class RecordJournal extends MemoryRecordStore {
   #apply(entry: Entry, activities: Map<Identity, Activity>): void {
     this.#countActivity(entry);
     if ('record' in entry) {
-      this.records.set(entry.record.identity, entry.record);
+      this.records.set(entry.record.identity, addCauses(entry.record));
       activities.delete(entry.record.identity);
     } else if ('activity' in entry) {
       for (const [identity, activity] of entry.activity) activities.set(identity, activity);

@@ -11,7 +11,13 @@ test('stores only values that the previous release knows, and reads the exact on
     state: 'REFUSED',
     reason: 'NODE_REFUSED',
     run: { ...run, outcome: 'REFUSED', reason: 'NODE_REFUSED', lastStep: 'HELPER' },
-    previousRun: { ...run, outcome: 'DEFERRED', reason: '', lastStep: 'ISSUE_CERTIFICATES' },
+    previousRun: {
+      ...run,
+      outcome: 'DEFERRED',
+      reason: '',
+      cause: 'SIGNER_UNAVAILABLE',
+      lastStep: 'ISSUE_CERTIFICATES',
+    },
   } as NodeRecord;
   expect(toStored(record)).toMatchObject({
     state: 'DEFERRED',

@@ -3,6 +3,7 @@
 
 import type { StepName } from '../../model/event.js';
 import type { NodeRecord, RecordedRun } from '../../model/node-record.js';
+import { addCauses } from '../../model/older-causes.js';
 import { refusalReason } from '../../model/outcome.js';
 import { type Activity, withActivity } from '../record-activity.js';
 
@@ -73,12 +74,17 @@ export function toStored(record: NodeRecord): NodeRecord {
 export function parseStored(json: string): NodeRecord {
   const record = JSON.parse(json) as NodeRecord;
   const isRefused = record.state === 'DEFERRED' && record.reason === refusalReason;
-  return withRuns(record, isRefused ? 'REFUSED' : record.state, ({ exactStep, ...run }: StoredRun) => ({
-    ...run,
-    ...(run.reason === refusalReason && { outcome: 'REFUSED' }),
-    // An older member may have advanced the run since.
-    ...(exactStep && substituteSteps[exactStep] === run.lastStep && { lastStep: exactStep }),
-  }));
+  const exact = withRuns(
+    record,
+    isRefused ? 'REFUSED' : record.state,
+    ({ exactStep, ...run }: StoredRun) => ({
+      ...run,
+      ...(run.reason === refusalReason && { outcome: 'REFUSED' }),
+      // An older member may have advanced the run since.
+      ...(exactStep && substituteSteps[exactStep] === run.lastStep && { lastStep: exactStep }),
+    }),
+  );
+  return addCauses(exact);
 }
 
 function withRuns(

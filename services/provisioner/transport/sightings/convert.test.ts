@@ -101,6 +101,14 @@ describe('an activation failure', () => {
     });
   });
 
+  it.each([
+    [{ message: 'in other words', cause: 'CUT_OFF' }, 'CUT_OFF'],
+    [{ message: 'in other words', cause: 'CUT_OFF', rollbackFailed: true }, 'ROLLBACK_FAILED'],
+    [{ message: 'agent 0.5.0 failed 5 starts in a row, so agent 0.4.0 runs again' }, 'AGENT_FELL_BACK'],
+  ])('has a cause for %j', (failure, cause) => {
+    expect(convert({ runId, ...failure })).toMatchObject({ activationFailure: { cause } });
+  });
+
   it('is dropped if its run ID is invalid', () => {
     expect(convert({ runId: 'x', message: '' })).not.toHaveProperty('activationFailure');
   });

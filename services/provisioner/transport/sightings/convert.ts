@@ -9,7 +9,6 @@ import type { CheckIn as WireCheckIn } from '../../../../shared/gen/slipway/disc
 import { fromWireDigest, fromWireInstallation } from '../../../../shared/grpc/installation.js';
 import { fromDuration } from '../../../../shared/grpc/time.js';
 import {
-  activationReason,
   maxActivationMessageBytes,
   rollbackFailedPrefix,
 } from '../../../../shared/model/activation-failure.js';
@@ -20,6 +19,7 @@ import { parseHostPort, parseIp } from '../../../../shared/net/addresses.js';
 import { clip, quote } from '../../../../shared/text.js';
 import { parseFingerprint } from '../../../../shared/trust/node-key.js';
 import type { NodeEvent, SightedNode, Sighting } from '../../model/node-event.js';
+import { activationCauseOf } from '../../model/older-causes.js';
 
 /** A discovery event failed validation. The message describes the problem. */
 export class InvalidEventError extends Error {
@@ -75,9 +75,13 @@ function activationFailureOf({ node }: WireEvent): Pick<Sighting, 'activationFai
   const failure = node?.activationFailure;
   const runId = failure && parseRunId(failure.runId);
   if (failure === undefined || runId === undefined) return {};
-  const needsPrefix = failure.rollbackFailed && activationReason(failure.message) !== 'ROLLBACK_FAILED';
+  const cause = failure.rollbackFailed
+    ? 'ROLLBACK_FAILED'
+    : activationCauseOf(failure.message, failure.cause);
+  // An older member reads the cause from the message, which another implementation of the agent may word differently.
+  const needsPrefix = cause === 'ROLLBACK_FAILED' && activationCauseOf(failure.message) !== cause;
   const message = needsPrefix ? rollbackFailedPrefix + failure.message : failure.message;
-  return { activationFailure: { runId, message: clip(message, maxActivationMessageBytes) } };
+  return { activationFailure: { runId, cause, message: clip(message, maxActivationMessageBytes) } };
 }
 
 function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?: string): SightedNode {

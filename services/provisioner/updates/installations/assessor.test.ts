@@ -1,7 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
+import { sleep } from '../../../../shared/async/clock.js';
 import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
+import { maxReloadWaitMs } from '../../configuration/profiles/profile-source.js';
 
 const names = ['db1', 'lb1', 'web1', 'web2'];
 const profileOf = (role: string) => ({
@@ -114,7 +116,7 @@ test('views wait only once for an evaluation that hangs', async () => {
   await edit({ lb: 'other' });
   const first = site.site.current();
   await setImmediate();
-  await site.clock.advance(500);
+  await site.clock.advance(750);
   for (const diagnose of [await first, await site.site.current()])
     expect(diagnose(site.record('lb1'))).toMatchObject({ findings: [{ code: 'BEING_CHECKED' }] });
 });
@@ -130,6 +132,53 @@ test('a view does not wait for the evaluation of a large change', async () => {
   await edit({ db: 'other' });
   const diagnose = await site.site.current();
   expect(diagnose(site.record('db2'))).toMatchObject({ findings: [{ code: 'BEING_CHECKED' }] });
+});
+
+test('says that counts and selections by health are incomplete until a slow evaluation ends', async () => {
+  const { site, edit } = await settledSite();
+  delayEvaluations(site, () => sleep(site.clock, 10_000));
+  await edit({ web: 'other' });
+  expect(site.assessor.unassessed).toBe(names.length);
+  const ask = () => Promise.all([site.nodes.summarise({}), site.page({ filter: { health: ['OUTDATED'] } })]);
+  const early = ask();
+  await setImmediate();
+  await site.clock.advance(3_000);
+  expect(await early).toMatchObject([{ unassessed: 2 }, { unassessed: 2, nodes: [] }]);
+  expect(await site.page({ filter: { profiles: ['web'] } })).not.toHaveProperty('unassessed');
+  site.evaluator.assess.mockReset();
+  await site.clock.advance(10_000);
+  const [summary, plan] = await ask();
+  expect([summary.unassessed, plan.unassessed, plan.nodes.length]).toEqual([undefined, undefined, 2]);
+});
+
+test('is complete although a node that is switched off has yet to report its installation', async () => {
+  const { site, edit } = await settledSite();
+  site.records.update(site.record('web1').identity, () => ({ installation: undefined }));
+  await edit({ web: 'other' });
+  const summary = await site.nodes.summarise({ findings: ['BEING_CHECKED'] });
+  expect(summary.groups).toMatchObject([{ identities: ['web1'] }]);
+  expect(summary.unassessed).toBeUndefined();
+});
+
+test('is incomplete during a takeover, and while an edit is slow to load', async () => {
+  const { site } = await settledSite();
+  const takeover = site.assessor.takeOver(Promise.resolve([]));
+  expect(site.assessor.unassessed).toBe(names.length);
+  await takeover;
+  await site.settle();
+  expect(site.assessor.unassessed).toBe(0);
+  site.profiles.awaitReload = () => site.clock.advance(maxReloadWaitMs);
+  expect(await site.nodes.summarise({ health: ['WELL'] })).toMatchObject({ unassessed: names.length });
+});
+
+test('a view waits for the evaluation of a node that has just been updated', async () => {
+  const { site, edit } = await settledSite();
+  await edit({ lb: 'other' });
+  await site.settle();
+  await site.clock.advance(5_000);
+  delayEvaluations(site, setImmediate);
+  await site.deliver('lb1');
+  expect((await site.nodes.summarise({})).groups).toEqual([]);
 });
 
 test('reaches every node although an edit interrupts every other evaluation', async () => {

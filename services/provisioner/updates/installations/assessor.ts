@@ -8,7 +8,7 @@ import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import type { ProfileReads } from '../../configuration/profiles/profile-set.js';
+import type { ProfileReads, ProfileSet } from '../../configuration/profiles/profile-set.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
 import { storableText } from '../../history/records/storable-text.js';
 import type { ProvisioningEvent } from '../../model/event.js';
@@ -17,21 +17,20 @@ import type { Basis, BasisSource } from '../plan/basis.js';
 import type { Evaluator } from '../plan/evaluator.js';
 
 export interface AssessorOptions {
-  readonly records: Pick<NodeRecords, 'get' | 'update' | 'annotate' | 'all'>;
+  readonly records: Pick<NodeRecords, 'get' | 'update' | 'annotate' | 'all' | 'size'>;
   readonly evaluator: Pick<Evaluator, 'assess'>;
   readonly basis: Pick<BasisSource, 'current'>;
+  readonly profiles: { readonly current: ProfileSet } | undefined;
+  /** Called when a node's assessment, or its need for one, may have changed. */
+  readonly onChange: (identity: Identity) => void;
   readonly pollIntervalMs?: number | undefined;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'warn'>;
 }
 
 const maxMessageLength = 200;
-/** A pass over a large fleet takes longer than a caller can wait. */
-const maxSettleMs = 2_000;
-/** A view that follows a change must not report stale nodes as WELL. This covers the scan of about 20,000 nodes. */
-const maxScanWaitMs = 250;
-/** After a scan, views wait for at most this many evaluations. A longer queue would not finish in time. */
-const smallChange = { maxNodes: 100, maxWaitMs: 500 };
+/** A view waits for a short queue. This only spares it an incomplete result, which `unassessed` reports. */
+const viewGrace = { maxNodes: 100, maxMs: 750 };
 const scanSliceMs = 5;
 
 export class Assessor {
@@ -48,8 +47,11 @@ export class Assessor {
   #scanning: Promise<void> | undefined;
   #working: Promise<void> | undefined;
   #timer: Timer | undefined;
-  /** Monotonic milliseconds. All views share it, so that a store that hangs does not delay each of them. */
-  #viewDeadline = Number.NEGATIVE_INFINITY;
+  /** All views share it, so that a store that hangs does not delay each of them. */
+  #viewWait: Promise<void> | undefined;
+  #evaluating: Identity | undefined;
+  #unscanned = 0;
+  #takeovers = 0;
 
   constructor(options: AssessorOptions) {
     this.#options = options;
@@ -71,6 +73,7 @@ export class Assessor {
   enqueue(identity: Identity): void {
     this.#hasNodes = true;
     this.#changed.add(identity);
+    this.#options.onChange(identity);
     void this.#work();
   }
 
@@ -88,6 +91,18 @@ export class Assessor {
     return own !== undefined && own.assessment?.condition !== assessment?.condition;
   }
 
+  /** An upper bound of the nodes that await an assessment. A node that has not reported its installation needs none. */
+  get unassessed(): number {
+    const { records, profiles } = this.#options;
+    if (this.#takeovers > 0) return records.size;
+    if (!this.#hasNodes) return 0;
+    if (this.#scannedWith === undefined || this.#scannedWith.site.set !== profiles?.current)
+      return records.size;
+    const hasLeftQueues = this.#evaluating !== undefined && !this.#stale.has(this.#evaluating);
+    const queued = this.#stale.size + this.#changed.size + Number(hasLeftQueues);
+    return Math.min(records.size, this.#unscanned + queued);
+  }
+
   /** Resolves when {@link isStale} reflects the site's current state. It does nothing before the start. Never rejects. */
   async scan(): Promise<void> {
     if (this.#timer === undefined || !this.#hasNodes) return;
@@ -103,19 +118,26 @@ export class Assessor {
    * Waits briefly for the scan and for the evaluations of a small change, so that a view does not show unaffected nodes
    * as BEING_CHECKED. Never rejects.
    */
-  async prepareView(): Promise<void> {
-    const { clock } = this.#options;
-    await waitAtMost(clock, maxScanWaitMs, this.scan());
-    if (this.#working === undefined) return;
-    if (this.#stale.size + this.#changed.size > smallChange.maxNodes) return;
-    const leftMs = this.#viewDeadline - clock.monotonic();
-    if (leftMs > 0) await waitAtMost(clock, leftMs, this.#working);
+  prepareView(): Promise<void> {
+    const scanned = this.scan();
+    this.#viewWait ??= waitAtMost(this.#options.clock, viewGrace.maxMs, this.#finishShortQueue(scanned));
+    return this.#viewWait;
   }
 
-  /** Waits briefly until the assessments cover the current profiles. Never rejects. */
-  settle(): Promise<void> {
-    const settled = this.scan().then(() => this.#work());
-    return waitAtMost(this.#options.clock, maxSettleMs, settled);
+  /** Resolves when the assessments cover the current profiles, or when one fails. Never rejects. */
+  async settle(): Promise<void> {
+    await this.scan();
+    await this.#work();
+  }
+
+  /** Adopts the records that `loading` returns. Lists have them sooner, so all nodes count as unassessed meanwhile. */
+  async takeOver(loading: Promise<readonly NodeRecord[]>): Promise<void> {
+    this.#takeovers += 1;
+    try {
+      this.adopt(await loading);
+    } finally {
+      this.#takeovers -= 1;
+    }
   }
 
   /** Causes a scan at the next poll. Call it with the records of partitions that were taken over. */
@@ -129,6 +151,12 @@ export class Assessor {
     this.#timer?.cancel();
   }
 
+  async #finishShortQueue(scanned: Promise<void>): Promise<void> {
+    await scanned;
+    if (this.unassessed <= viewGrace.maxNodes) await this.#working;
+    this.#viewWait = undefined;
+  }
+
   /** Each scan is completed before the next begins, so that frequent edits hide no node. */
   async #scanUntilCurrent(): Promise<void> {
     for (;;) {
@@ -136,22 +164,28 @@ export class Assessor {
       if (basis === this.#scannedWith) return;
       this.#scannedWith = basis;
       await this.#scanWith(basis);
-      this.#viewDeadline = this.#options.clock.monotonic() + smallChange.maxWaitMs;
       void this.#work();
     }
   }
 
   async #scanWith(basis: Basis): Promise<void> {
-    const { records, clock } = this.#options;
+    const { records, onChange, clock } = this.#options;
+    this.#unscanned = records.size;
     let pauseAt = clock.monotonic() + scanSliceMs;
     for (const record of records.all()) {
-      if (record.installation === undefined || basis.supports(record)) this.#stale.delete(record.identity);
-      else this.#stale.add(record.identity);
+      const { identity, installation } = record;
+      const isStale = installation !== undefined && !basis.supports(record);
+      if (isStale !== this.#stale.has(identity)) onChange(identity);
+      if (isStale) this.#stale.add(identity);
+      else this.#stale.delete(identity);
+      // Records can be added during the scan.
+      this.#unscanned = Math.max(1, this.#unscanned - 1);
       if (clock.monotonic() < pauseAt) continue;
       await setImmediate();
       this.#closed.signal.throwIfAborted();
       pauseAt = clock.monotonic() + scanSliceMs;
     }
+    this.#unscanned = 0;
   }
 
   #work(): Promise<void> {
@@ -165,6 +199,7 @@ export class Assessor {
     await Promise.resolve();
     for (const identity of this.#queued()) {
       this.#changed.delete(identity);
+      this.#evaluating = identity;
       try {
         const isDone = await this.#assess(identity);
         if (isDone) this.#stale.delete(identity);
@@ -174,6 +209,9 @@ export class Assessor {
         this.#stale.add(identity);
         this.#warn(identity, error);
         break;
+      } finally {
+        this.#evaluating = undefined;
+        this.#options.onChange(identity);
       }
     }
     this.#working = undefined;

@@ -11,7 +11,7 @@ import type { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { NodeKeysMode } from '../../model/binding.js';
 import type { NodeRecord, RecordOf } from '../../model/node-record.js';
 import type { NodeSelection } from '../../model/node-selection.js';
-import type { NodeSelector } from '../../selection/selector.js';
+import type { Completeness, NodeSelector } from '../../selection/selector.js';
 import type { Basis, BasisSource } from './basis.js';
 import { Evaluator, type EvaluatorOptions, type PlanEvaluation } from './evaluator.js';
 import {
@@ -60,7 +60,7 @@ export interface PlanRequest extends PlanFlags {
 }
 
 /** The plans of consecutive nodes, with the state of the site's profiles. */
-export interface PlanPage extends Share {
+export interface PlanPage extends Share, Completeness {
   readonly isLast: boolean;
   /** The number of nodes in the plan. Set on the first of several pages. */
   readonly total?: number | undefined;
@@ -107,8 +107,9 @@ export class Planner {
     try {
       if (request.isFirstPage) await this.#reload(request.timeoutMs);
       const selection = onlyConfirmed(filter);
+      const completeness: Completeness = {};
       // The extra record shows whether another page follows.
-      const found = await nodes.list(selection, after, limit + 1);
+      const found = await nodes.list(selection, after, limit + 1, completeness);
       const share = await planByOwner(found.slice(0, limit), {
         peers,
         request,
@@ -121,6 +122,7 @@ export class Planner {
       const total = needsTotal ? await this.#count(selection, pageTimeout.signal) : undefined;
       return {
         ...share,
+        ...completeness,
         isLast,
         total,
         profilesProblem: profiles?.status.problem ?? '',

@@ -1,10 +1,12 @@
 // Defines the result of planning one node, and derives from it the node's assessment and its entry in a plan.
 
 import { isDeepStrictEqual } from 'node:util';
+import { type Advice, renderAdvice } from '../../../../shared/model/advice.js';
+import { causes, findCause } from '../../../../shared/model/causes.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import { type LeftOutReason, whyLeftOut } from '../../../../shared/model/plan-selection.js';
+import { circumstancesOf } from '../../diagnosis/circumstances.js';
 import type { Diagnose } from '../../diagnosis/diagnose.js';
-import { adviceFor, planAdvice, restoreAdvice } from '../../diagnosis/remediation.js';
 import { rules } from '../../diagnosis/rules.js';
 import { currentFallback } from '../../model/agent-upgrade.js';
 import { configurationIdOf, type Delivery } from '../../model/delivery.js';
@@ -66,30 +68,16 @@ export type NodePlan = Verdict & {
   readonly repeatsFailure: boolean;
 };
 
-const unknownMessages = {
-  NO_DELIVERY: "the provisioner has not stored the node's last configuration",
-  INPUT_TOO_LARGE: "the node's inventory was too large to store",
-  DIGEST_KEY_CHANGED: "the digests of the node's last configuration have another key",
-  HELPER_NOT_CALLED: 'the node matches no profile, and helper_dry_run is off',
-  INSPECTION_PENDING: "the node's facts or files have changed, and have not been fetched yet",
-  NODE_REVERTED: "the node has an earlier configuration than the helper's last delivery",
-  UPDATE_UNCONFIRMED: uncertainFilesMessage,
-  UPDATE_UNANSWERED: uncertainFilesMessage,
-  REPLACEMENT_PENDING: 'another machine may have replaced the node',
-  NO_REVISION: 'no revision of the profiles is in use',
-  PLAN_TIMEOUT: "the node's evaluation did not finish before the call's deadline",
-} as const;
-
 /** Returns an UNKNOWN verdict with the message for its reason. */
-export function unknown(reason: keyof typeof unknownMessages): Verdict {
-  return { result: 'UNKNOWN', reason, message: unknownMessages[reason] };
+export function unknown(reason: keyof typeof causes): Verdict {
+  return { result: 'UNKNOWN', reason, message: causes[reason].meaning };
 }
 
 /** Returns a verdict if the node may have either the old or the new files. Its reason is the code of the node's finding. */
 export function uncertainVerdict(record: NodeRecord): Verdict | undefined {
   if (!hasUncertainFiles(record)) return undefined;
-  if (unansweredUpdate(record) !== undefined) return unknown('UPDATE_UNANSWERED');
-  return unknown('UPDATE_UNCONFIRMED');
+  const reason = unansweredUpdate(record) === undefined ? 'UPDATE_UNCONFIRMED' : 'UPDATE_UNANSWERED';
+  return { result: 'UNKNOWN', reason, message: uncertainFilesMessage };
 }
 
 /**
@@ -196,7 +184,10 @@ export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanC
     ...modifiedFields,
     ...cloneField,
     leftOutReason: whyLeftOut({ ...verdict, modifiedCount }, context),
-    advice: adviceOf(verdict, modifiedCount),
+    advice: renderAdvice(adviceOf(verdict, modifiedCount), {
+      ...circumstancesOf(diagnosis.traits, record),
+      ...(verdict.profile && { source: 'PROFILE' }),
+    }),
     findings,
     repeatsFailure: hasFailed && wouldSendSameContent,
   };
@@ -215,7 +206,7 @@ function overridingVerdict(
   return mayBeReplaced ? unknown('REPLACEMENT_PENDING') : undefined;
 }
 
-function adviceOf({ result, reason = '' }: Verdict, modifiedCount: number): string {
-  if (result !== 'UNCHANGED') return planAdvice.get(reason) ?? adviceFor(reason) ?? '';
-  return modifiedCount > 0 ? restoreAdvice : '';
+function adviceOf({ result, reason = '' }: Verdict, modifiedCount: number): Advice {
+  if (result !== 'UNCHANGED') return findCause(reason)?.remedy ?? [];
+  return modifiedCount > 0 ? rules.FILES_MODIFIED.advice : [];
 }

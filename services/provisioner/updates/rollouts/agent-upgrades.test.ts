@@ -1,7 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { newRunId } from '../../../../shared/model/identity.js';
 import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
-import { downloadDeferral } from '../../model/agent-upgrade.js';
 import type { RecordedRun, RecordedUpdate } from '../../model/node-record.js';
 import { LateFailures } from './late-failures.js';
 
@@ -60,7 +59,7 @@ test('a reprovisioning waits for a node that its download defers', async () => {
   site.workMs = 100_000;
   const id = await site.member().start('REPROVISION');
   await site.clock.advance(5_000);
-  const run = { outcome: 'DEFERRED', endedAt: site.clock.now(), message: downloadDeferral(progress) };
+  const run = { outcome: 'DEFERRED', endedAt: site.clock.now(), cause: 'AGENT_DOWNLOADING' };
   site.change('a', { run: run as RecordedRun });
   expect((await site.end(id)).results).toEqual({ a: 'SUCCEEDED' });
 });

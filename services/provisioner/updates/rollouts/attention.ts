@@ -2,13 +2,12 @@
 // the same answer, also after a restart.
 
 import { LRUCache } from 'lru-cache';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
+import { findCause } from '../../../../shared/model/causes.js';
+import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import { currentFallback } from '../../model/agent-upgrade.js';
 import { parseFingerprint } from '../../model/fingerprint.js';
 import { lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
-import { endingOf } from './endings.js';
-import { failed } from './operations.js';
 import { checkProfiles, hasEditedNextNode } from './planned.js';
 import { absentPositions, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
 
@@ -178,7 +177,8 @@ export class RolloutAttention {
 function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
   const { id, counts, needsFollowUp, servesFailedProfile, canResume, undoRevision } = rollout;
   const failures = `"slipway rollout show ${id}" lists the failures`;
-  const undo = undoRevision === undefined ? '' : ` with "slipway apply --revision ${undoRevision}"`;
+  const undo =
+    undoRevision === undefined ? '' : ` with "slipway apply --revision ${shortRevision(undoRevision)}"`;
   if (servesFailedProfile)
     return `Fix or revert the profile${undo}, or repair the failed nodes and update them. ${failures}`;
   if (!needsFollowUp) return undefined;
@@ -212,12 +212,7 @@ function sampleOfRemaining(rollout: Rollout): number[] {
 }
 
 function concernsContent(reason: string): boolean {
-  const ending = endingOf(failed(reason, ''));
-  return (
-    ending.kind === 'RESULT' &&
-    !ending.isExemptFromLimit &&
-    !['UNREACHABLE', 'NODE_BUSY', 'NOT_UPDATABLE'].includes(reason)
-  );
+  return findCause(reason)?.rollout === undefined;
 }
 
 /** Returns false for a helper's node, because an assessment never calls the helper. */

@@ -1,5 +1,6 @@
 // Classifies refused requests and failed updates: retry the node, give it a result, or stop the rollout.
 
+import { findCause } from '../../../../shared/model/causes.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { Refusal } from './context.js';
 import { canBeAbsent, failed, operations, skipped } from './operations.js';
@@ -38,20 +39,18 @@ export function classifyRefusal(
 /** Returns the ending for the result of an update. */
 export function endingOf(result: NodeResult): Ending {
   const { reason, message } = result;
-  switch (reason) {
+  switch (findCause(reason)?.rollout) {
     // The next probe shows whether the node is absent. Discovery needs up to a minute to notice a dead stream.
-    case 'UNREACHABLE':
+    case 'RETRY':
       return { kind: 'RESULT', result, retryDelaysMs: [2_000, 60_000] };
-    case 'SITE_UNAVAILABLE':
+    case 'RETRY_THEN_STOP':
       return { kind: 'UNTOUCHED', stop: { reason, message }, retryDelaysMs: [0] };
-    case 'CANCELLED':
-      return { kind: 'UNTOUCHED', stop: { reason, message } };
-    case 'PROFILES_CHANGED':
-      return { kind: 'UNTOUCHED', stop: profilesChanged };
-    case 'PLAN_CHANGED':
-    case 'PROFILE_LOST':
-    case 'SECRET_MISSING':
-    case 'REMOVAL_NOT_PLANNED':
+    case 'STOP':
+      return {
+        kind: 'UNTOUCHED',
+        stop: reason === profilesChanged.reason ? profilesChanged : { reason, message },
+      };
+    case 'EXEMPT':
       return { kind: 'RESULT', result, isExemptFromLimit: true };
     default:
       return { kind: 'RESULT', result };

@@ -1,6 +1,5 @@
 // Defines each rolling operation: the nodes that it skips, and when a node is finished.
 
-import { isDownloadDeferral } from '../../model/agent-upgrade.js';
 import { lastFinishedRun, type NodeRecord, type NodeState } from '../../model/node-record.js';
 import type { Claim, NodeResult, Rollout } from './rollout.js';
 
@@ -82,7 +81,7 @@ export function canBeAbsent(operation: Rollout['operation'], { state, checkIn }:
 export function downloadReportedAt(record: NodeRecord): number | undefined {
   if (record.update?.state === 'PENDING') return record.update.download?.at;
   const run = lastFinishedRun(record);
-  return isDownloadDeferral(run?.message) ? run?.endedAt : undefined;
+  return run?.cause === 'AGENT_DOWNLOADING' ? run.endedAt : undefined;
 }
 
 /** Returns the run of the update that the claim's request has started. */
@@ -112,8 +111,8 @@ function isNewlyConfirmed(before: Baseline, { state, confirmed }: NodeRecord): b
 /** A node succeeds with a new confirmation. It fails with its first run that leaves it unconfigured. */
 function provisioningResult({ before }: Claim, record: NodeRecord): NodeResult | undefined {
   if (isNewlyConfirmed(before, record)) return succeeded;
-  const { outcome, endedAt, message } = lastFinishedRun(record) ?? {};
-  if (isDownloadDeferral(message) && record.state !== 'FAILED') return undefined;
+  const { outcome, endedAt, cause } = lastFinishedRun(record) ?? {};
+  if (cause === 'AGENT_DOWNLOADING' && record.state !== 'FAILED') return undefined;
   const hasRun = endedAt !== before.lastRunAt;
   if (hasRun && (outcome === 'DEFERRED' || outcome === 'SHUT_DOWN'))
     return failed(outcome, firstLine(record));

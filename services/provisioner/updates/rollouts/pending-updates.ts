@@ -23,9 +23,11 @@ export class PendingUpdates {
   async load(): Promise<RolloutState> {
     const all = await this.#site.store.list();
     const updates = all.filter(({ operation, state }) => operation === 'UPDATE' && state !== 'HIDDEN');
+    const running = updates.filter(({ state, stop }) => state === 'RUNNING' && !stop);
     return {
       missedUpdates: await this.#missedUpdates(updates.filter(({ absent }) => absent !== undefined)),
-      queuedIn: await this.#queues(updates.filter(({ state, stop }) => state === 'RUNNING' && !stop)),
+      queuedIn: await this.#queues(running),
+      running: running.map(({ id }) => id),
     };
   }
 

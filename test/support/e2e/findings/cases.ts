@@ -26,6 +26,8 @@ export interface FindingCase {
   readonly repair?: Step;
   /** The words that start the commands which the operator then copies from the advice. */
   readonly commands?: readonly string[];
+  /** What the operator does by hand after those commands. */
+  readonly finish?: Step;
   /** The node's health afterwards, or GONE if it has no record. The default is WELL. */
   readonly result?: 'INACTIVE' | 'OUTDATED' | 'GONE';
 }
@@ -138,7 +140,6 @@ export const cases: readonly FindingCase[] = [
       await node.setProfile({ match: { identity: 'mistyped' } });
     },
     repair: (node) => node.setProfile(),
-    commands: ['plan'],
   },
   {
     code: 'SECRET_MISSING',
@@ -242,10 +243,8 @@ export const cases: readonly FindingCase[] = [
       await node.boot({ ownProcess: true });
       await node.machine.agent.exited;
     },
-    repair: async (node) => {
-      await node.setProfile();
-      await node.start();
-    },
+    repair: (node) => node.setProfile(),
+    finish: (node) => node.start(),
   },
   {
     code: 'RETIRED',

@@ -126,7 +126,7 @@ export function defineScenarios(currentScene: () => Scene): void {
     expect(await exported()).toContain('127.0.0.21');
     relay.moveTo('127.0.0.22');
     await expect.poll(exported).toContain('127.0.0.22');
-    expect(await site.run('why', node.identity)).toContain('Address: 127.0.0.22.');
+    expect(await site.run('why', node.identity, '--verbose')).toContain('address 127.0.0.22');
   });
 }
 

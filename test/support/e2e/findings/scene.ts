@@ -22,11 +22,12 @@ export interface Store {
 /** Longer than a test, so that no finding ends by a timeout while the views are read. */
 const longTimeout = '15m';
 
-const secretsDirectory = 'profile-secrets';
+const secretsDirectory = 'secrets';
 
 export class Scene {
   readonly site: KeySite;
   readonly store: Store;
+  readonly isPublishing: boolean;
   dashboard!: UiProcess;
   /** How far the date of the services is ahead. */
   aheadMs = 0;
@@ -34,24 +35,37 @@ export class Scene {
   readonly #clockDirectory = mkdtempSync(join(tmpdir(), 'slipway-clock-'));
   readonly #clock: MovableClock;
 
-  private constructor(site: KeySite, store: Store) {
+  private constructor(site: KeySite, store: Store, isPublishing: boolean) {
+    this.isPublishing = isPublishing;
     this.site = site;
     this.store = store;
     this.#clock = new MovableClock(this.#clockDirectory);
     site.processEnv = this.#clock.env;
   }
 
-  static async start(store: Store): Promise<Scene> {
-    const site = await KeySite.prepare({
-      ...store.settings,
-      helper: undefined,
-      confirm_timeout: longTimeout,
-    });
-    const scene = new Scene(site, store);
+  static async start(store: Store, isPublishing: boolean): Promise<Scene> {
+    const site = await KeySite.prepare(
+      {
+        ...store.settings,
+        helper: undefined,
+        confirm_timeout: longTimeout,
+      },
+      isPublishing ? ['--publish'] : [],
+    );
+    const scene = new Scene(site, store, isPublishing);
     await site.startDiscovery();
     await site.startProvisioner();
+    if (isPublishing) await scene.publish();
     scene.dashboard = await startUiProcess(['ui', '--no-open'], { ...site.env, ...site.processEnv });
     return scene;
+  }
+
+  /** Publishes the profiles without updating a node, which has the effect of an edit on a site with files. */
+  async publish(): Promise<void> {
+    const flags = ['--yes', '--allow-breaking', '--match', 'none-*'];
+    const { code, out, err } = await this.site.cli('apply', this.site.path('profiles.yaml'), ...flags);
+    // Exit code 3 means that the filter matched no node.
+    if (code !== 3) throw new Error(`exit code ${code}: ${out}${err}`);
   }
 
   /** Moves the date of the services, and of the agents that start later. */
@@ -93,6 +107,9 @@ export class Scene {
 /** The machine's hooks wait while it has the file `hold`, and fail while it has `HOOK.broken`. */
 export class SceneNode {
   readonly identity: string;
+  /** While it is true, an edit on a publishing site is left for the advice to publish. */
+  isBeingRepaired = false;
+  hasUnpublishedEdit = false;
   readonly #scene: Scene;
   readonly #machines: Machine[] = [];
   #packaged: PackagedAgent | undefined;
@@ -163,7 +180,9 @@ export class SceneNode {
     writeFileSync(`${file}.new`, stringify({ secrets_dir: secretsDirectory, profiles: [...others, own] }));
     renameSync(`${file}.new`, file);
     // A plan waits for the reload.
-    await site.run('plan', '--match', identity);
+    if (!this.#scene.isPublishing) await site.run('plan', '--match', identity);
+    else if (this.isBeingRepaired) this.hasUnpublishedEdit = true;
+    else await this.#scene.publish();
   }
 
   setSecret(name: string, value: string): void {

@@ -9,12 +9,12 @@ import { expectInEveryView } from './views.js';
 
 const polling = { timeout: 120_000, interval: 500 };
 
-export function describeFindings(createStore: () => Promise<Store>): void {
+export function describeFindings(createStore: () => Promise<Store>, isPublishing = false): void {
   let scene: Scene;
   let hasFailed = false;
 
   beforeAll(async () => {
-    scene = await Scene.start(await createStore());
+    scene = await Scene.start(await createStore(), isPublishing);
   });
 
   afterAll(() => scene?.close(hasFailed));
@@ -33,6 +33,12 @@ export function describeFindings(createStore: () => Promise<Store>): void {
     expect(new Set(cases.map(({ code }) => code))).toEqual(new Set(findingCodes));
   });
 
+  // "apply" would also update the nodes of concurrent cases.
+  if (isPublishing) {
+    cases.forEach(define);
+    return;
+  }
+
   describe('of one node among others', { concurrent: true }, () => {
     cases.filter(({ isExclusive }) => !isExclusive).forEach(define);
     describe('in a scenario', { tags: 'extended' }, () => defineScenarios(() => scene));
@@ -47,17 +53,26 @@ async function check(scene: Scene, node: SceneNode, each: FindingCase): Promise<
   const { code, cause, repair, commands = [], result = 'WELL' } = each;
   await cause(node, scene);
   const advice = await vi.waitFor(() => expectInEveryView(scene, node.identity, code), polling);
+  expect(advice).not.toMatch(scene.isPublishing ? /helper|its port/ : /helper|its port|slipway apply/);
+  node.isBeingRepaired = true;
   await repair?.(node, scene);
+  if (node.hasUnpublishedEdit) {
+    expect(advice).toContain('"slipway apply"');
+    await scene.site.run('apply', scene.site.path('profiles.yaml'), '--yes');
+  }
   for (const start of commands) {
     const command = new RegExp(`"slipway (${start}\\b[^"]*)"`).exec(advice)?.[1];
     expect(command, `"slipway ${start}" in: ${advice}`).toBeDefined();
     await follow(scene, node, String(command));
   }
+  await each.finish?.(node, scene);
+  // "apply" also updates the node.
+  const health = node.hasUnpublishedEdit && result === 'OUTDATED' ? 'WELL' : result;
   await vi.waitFor(async () => {
     const record = await scene.site.record(node.identity);
     const codes = record?.findings.map((finding) => finding.code) ?? [];
     expect(codes).not.toContain(code);
-    expect(record?.health ?? 'GONE', codes.join()).toBe(result);
+    expect(record?.health ?? 'GONE', codes.join()).toBe(health);
   }, polling);
 }
 

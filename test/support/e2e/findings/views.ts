@@ -23,13 +23,17 @@ export async function expectInEveryView(scene: Scene, identity: string, code: Fi
 
   const why = await site.run('why', identity);
   expect(why).toMatch(new RegExp(`^${identity} is ${health}\\. `));
-  expect(why).toContain(code);
-  expect(why).toContain(`What to do: ${finding?.advice}`);
+  expect(why).toContain(`What to do: ${record?.findings[0]?.advice}`);
+  expect(why.match(/What to do/g)).toHaveLength(1);
+  expect(why).not.toContain(code);
+  const verbose = await site.run('why', identity, '--verbose');
+  expect(verbose).toContain(code);
+  expect(verbose).toContain(`What to do: ${finding?.advice}`);
 
-  const fleet = await site.run('fleet', '--finding', code, '--health', health);
+  const fleet = await site.run('fleet', '--finding', code, '--health', health, '--verbose');
   expect(fleet).toMatch(new RegExp(`${identity} ${health} [^A-Z]*${codes.join(',')}`));
 
-  const status = await site.run('status');
+  const status = await site.run('status', '--verbose');
   expect(status).toMatch(new RegExp(` ${names.length} nodes? ${rules[code].title} \\(${code}\\)`));
   if (finding?.severity !== 'INFO') expect(status).toMatch(/^Site \S+ needs attention/);
 
@@ -42,18 +46,16 @@ export async function expectInEveryView(scene: Scene, identity: string, code: Fi
   expect(list.total).toBe(names.length);
   expect(list.rows.find((row: { identity: string }) => row.identity === identity)).toMatchObject({
     health: { key: health },
-    findings: codes.map((text) => ({ text })),
+    detail: expect.stringContaining(String(record?.findings[0]?.cause.slice(1))),
   });
   const page = await fromDashboard(scene, `node?id=${identity}`);
-  expect(page.verdict).toBe(`${identity} is ${health}.`);
-  expect(JSON.stringify(page.findings)).toContain(JSON.stringify(finding?.advice).slice(1, -1));
+  expect(page.explanation.verdict).toBe(`${identity} is ${health}.`);
+  expect(JSON.stringify(page.states)).toContain(JSON.stringify(finding?.advice).slice(1, -1));
   const overview = await overviewOf(scene);
   expect(overview.health?.findings.map(([each]) => each)).toContain(code);
   expect(overview.health?.counts.find(({ key }) => key === health)?.count).toBeGreaterThan(0);
 
-  return (
-    /What to do: (.*)/.exec((await site.cli('why', identity)).out.split(code).slice(1).join(code))?.[1] ?? ''
-  );
+  return String(finding?.advice);
 }
 
 /** A plan shows a finding either as its own result, or beside it. */

@@ -120,7 +120,7 @@ export function nameScenarios(scene: Scene): void {
     const [late, old] = await Promise.all([boot('twice', { jwt_file }), keyless('once-keyless', jwt_file)]);
     await site.refused('twice', 'TOKEN_EXHAUSTED', late.key);
     await site.refused('once-keyless', 'TOKEN_INVALID', undefined);
-    expect(await site.run('why', 'twice')).toContain('no use left');
+    expect(await site.run('why', 'twice', '--verbose')).toContain('no use left');
     expect([late.hasDelivery, site.helperCalls('twice')]).toEqual([false, []]);
     await Promise.all([late.stop(), old.end()]);
 

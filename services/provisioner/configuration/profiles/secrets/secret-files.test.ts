@@ -27,7 +27,8 @@ async function open(secrets: Record<string, string>, yaml = yamlOf()) {
     writeFileSync(at(name), text);
   };
   for (const [name, text] of Object.entries(secrets)) write(name, text);
-  const source = await ProfileSource.open(path, { features, clock: systemClock, log: silentLogger() });
+  const log = silentLogger();
+  const source = await ProfileSource.open(path, { features, clock: systemClock, log });
   await source.useDigestKey(async () => new Secret('key'));
   /** Returns the node's content, or the reason why it has none. */
   const contentOf = (identity = 'n1') => {
@@ -42,7 +43,7 @@ async function open(secrets: Record<string, string>, yaml = yamlOf()) {
     await source.poll();
     await source.poll();
   };
-  return { source, path, at, write, contentOf, settle };
+  return { source, log, path, at, write, contentOf, settle };
 }
 
 test('starts without secrets_dir, and continues when the file appears', async () => {
@@ -108,6 +109,14 @@ test('does not load the profiles again for a changed secret', async () => {
   expect(source.current.profiles).toBe(before.profiles);
 });
 
+test('logs that only the secrets have changed', async () => {
+  const { log, write, settle } = await open({ pw: 'a' });
+  const info = vi.spyOn(log, 'info');
+  write('pw', 'bb');
+  await settle();
+  expect(info.mock.lastCall?.[1]).toBe('the secrets have changed; revision 4d0d48a1 is in use');
+});
+
 test('has the revision that release 0.4.0 computes', async () => {
   expect((await open({ pw: 'a' })).source.current.revision).toBe('4d0d48a1c4523990-f63ac486');
 });
@@ -146,7 +155,7 @@ test('gives each node only its own file', async () => {
   expect(contentOf('n1')).toBe('one');
   expect(others.map((identity) => contentOf(identity))).toEqual(others.map(() => 'SECRET_MISSING'));
   expect(source.secretProblems).toEqual([
-    { name: 'pw', message: expect.stringMatching(/n2 is empty, and 1 other file/) },
+    { name: 'pw', message: expect.stringMatching(/n2 is empty \(1 other file/) },
   ]);
 });
 

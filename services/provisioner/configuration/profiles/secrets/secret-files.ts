@@ -15,7 +15,7 @@ export interface SecretProblem {
   readonly message: string;
 }
 
-const withoutDirectory = { problem: 'no directory for secrets is set' };
+const withoutDirectory = { problem: 'provisioner.yaml has no secrets_dir' };
 
 /** No method rejects because of a file. */
 export class SecretFiles {
@@ -50,7 +50,7 @@ export class SecretFiles {
     return [...this.#values()].flatMap(([name, value]) => {
       const all = isPerNode(value) ? [...value.byIdentity.values()] : [value];
       const [first, ...others] = all.flatMap((each) => problemOf(each) ?? []);
-      const more = others.length > 0 ? `, and ${count(others.length, 'other file')} cannot be used` : '';
+      const more = others.length > 0 ? ` (${count(others.length, 'other file')} cannot be used either)` : '';
       return first === undefined ? [] : { name, message: first + more };
     });
   }

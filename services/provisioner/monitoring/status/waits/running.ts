@@ -1,8 +1,7 @@
 // Computes the wait of a running host: for the node, the helper, a helper slot or signing credentials.
 
-import { count } from '../../../../../shared/text.js';
-import { colon, formatAdvice, formatSpan, joinSentences } from '../../../diagnosis/format.js';
-import { adviceFor } from '../../../diagnosis/remediation.js';
+import { count, joinSentences } from '../../../../../shared/text.js';
+import { colon, formatSpan } from '../../../diagnosis/format.js';
 import type { LastAttemptError, RunProgress, RunWait } from '../../../run/progress.js';
 import type { Wait, WaitContext } from './wait.js';
 
@@ -13,53 +12,34 @@ export function runWaits(progress: RunProgress, context: WaitContext): Wait[] {
   const waited = formatSpan(context.now - wait.since);
   switch (wait.kind) {
     case 'REPLY':
-      return [{ cause: 'NODE', until: wait.until, message: replyMessage(wait, step, waited, lastError) }];
+      return [{ cause: 'NODE', until: wait.until, details: replyMessage(wait, step, waited, lastError) }];
     case 'RETRY': {
       const next = `${step} will be retried, attempt ${wait.attempt} of ${wait.tries}`;
       return [
-        { cause: 'NODE', until: wait.until, message: joinSentences(next, describeLastError(lastError)) },
+        { cause: 'NODE', until: wait.until, details: joinSentences(next, describeLastError(lastError)) },
       ];
     }
     case 'HELPER_SLOT': {
       const { slots, waiting } = context.helper;
-      const taken = `No helper slot is free (helper_concurrency ${slots})`;
-      const others = `${count(waiting, 'run is', 'runs are')} waiting, this one for ${waited}`;
-      const advice = 'Increase helper_concurrency, or make the helper faster';
-      return [
-        {
-          cause: 'HELPER_SLOT',
-          until: undefined,
-          message: joinSentences(`${taken}; ${others}`, formatAdvice(advice)),
-        },
-      ];
+      const details = `No helper slot is free (helper_concurrency ${slots}); ${count(waiting, 'run is', 'runs are')} waiting, this one for ${waited}`;
+      return [{ cause: 'HELPER_SLOT', details }];
     }
     case 'HELPER': {
       const { timeoutMs } = context.helper;
-      const message = `The helper has run for ${waited}; it will be killed after ${formatSpan(timeoutMs)} (helper_timeout)`;
+      const details = `The helper has run for ${waited}; it will be killed after ${formatSpan(timeoutMs)} (helper_timeout)`;
       const end = wait.since + timeoutMs;
       // The helper is retried once if the process that spawned it dies, so the step can outlast the timeout.
-      return [{ cause: 'HELPER', until: end > context.now ? end : undefined, message }];
+      return [{ cause: 'HELPER', until: end > context.now ? end : undefined, details }];
     }
     case 'SIGNER':
+      return [{ cause: 'CREDENTIALS', details: `The certificate signer has been working for ${waited}` }];
+    case 'CREDENTIALS':
       return [
         {
           cause: 'CREDENTIALS',
-          until: undefined,
-          message: `The certificate signer has been working for ${waited}`,
+          details: `Signing server tokens has been failing for ${waited}: ${wait.why}`,
         },
       ];
-    case 'CREDENTIALS': {
-      const situation = `Signing server tokens has been failing for ${waited}: ${wait.why}`;
-      const consequence = 'Runs continue as soon as the file is valid, without a provisioner restart';
-      const advice = 'Replace the file with a valid one';
-      return [
-        {
-          cause: 'CREDENTIALS',
-          until: undefined,
-          message: joinSentences(situation, consequence, formatAdvice(advice)),
-        },
-      ];
-    }
   }
 }
 
@@ -76,15 +56,10 @@ function replyMessage(
   return joinSentences(situation, describeLastError(lastError));
 }
 
-const unreachableCodes: readonly string[] = ['UNAVAILABLE', 'DEADLINE_EXCEEDED'];
-
 function describeLastError(lastError: LastAttemptError | undefined): string {
   if (lastError === undefined) return '';
-  const { code, reason, message } = lastError;
+  const { reason, message } = lastError;
   // The message of an RPC error already starts with its status code.
   const situation = reason === '' ? message : `${reason}${colon(message)}`;
-  const advice = adviceFor(
-    reason !== '' ? reason : unreachableCodes.includes(code) ? 'UNREACHABLE' : 'RPC_FAILED',
-  );
-  return joinSentences(`Previous error: ${situation}`, formatAdvice(advice));
+  return `Previous error: ${situation}`;
 }

@@ -29,9 +29,9 @@ export type WaitCause =
 export interface Wait {
   readonly cause: WaitCause;
   /** The latest time at which the wait ends, if known. */
-  readonly until: number | undefined;
-  /** A human-readable explanation, ending with advice if there is any. */
-  readonly message: string;
+  readonly until?: number | undefined;
+  /** Human-readable. It has no advice, and nothing about earlier runs. */
+  readonly details: string;
 }
 
 /** The host's state, with the data specific to that state. */
@@ -69,8 +69,6 @@ export interface WaitContext {
   readonly suspendedReason?: string | undefined;
   readonly breaker: BreakerStatus;
   readonly workers: { readonly busy: number; readonly total: number };
-  /** Runs finished per second over the last minute. */
-  readonly runsPerSecond: number;
   /** The interval at which live nodes are sighted. */
   readonly intervalMs: number;
   /** Why no discovery service is connected, or undefined if one is. */

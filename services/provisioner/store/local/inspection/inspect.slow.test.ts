@@ -75,7 +75,7 @@ describe('the inspection of a log', () => {
   it('rejects the log of another site and names both sites', async () => {
     expect(await inspect(folder, 'another')).toEqual({
       kind: 'FOREIGN',
-      why: 'it belongs to site lab, not another; correct the site setting',
+      why: 'it belongs to site lab, not another; set site back to lab',
     });
   });
 

@@ -224,7 +224,14 @@ export interface ActivationFailure {
    */
   message: string;
   /** True if the node could not restore its previous files or restart its workload, which may be down. */
-  rollbackFailed?: boolean | undefined;
+  rollbackFailed?:
+    | boolean
+    | undefined;
+  /**
+   * CUT_OFF if the node could not reconnect after an update. AGENT_UPGRADE_FAILED if the download or the trial of an agent
+   * release failed. AGENT_FELL_BACK if the node kept the files, but runs its previous agent. Not set for other failures.
+   */
+  cause?: string | undefined;
 }
 
 function createBaseReportRequest(): ReportRequest {
@@ -946,7 +953,7 @@ export const CheckIn: MessageFns<CheckIn> = {
 };
 
 function createBaseActivationFailure(): ActivationFailure {
-  return { runId: "", message: "", rollbackFailed: undefined };
+  return { runId: "", message: "", rollbackFailed: undefined, cause: undefined };
 }
 
 export const ActivationFailure: MessageFns<ActivationFailure> = {
@@ -959,6 +966,9 @@ export const ActivationFailure: MessageFns<ActivationFailure> = {
     }
     if (message.rollbackFailed !== undefined) {
       writer.uint32(24).bool(message.rollbackFailed);
+    }
+    if (message.cause !== undefined) {
+      writer.uint32(34).string(message.cause);
     }
     return writer;
   },
@@ -1000,6 +1010,14 @@ export const ActivationFailure: MessageFns<ActivationFailure> = {
             message.rollbackFailed = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.cause = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1020,6 +1038,7 @@ export const ActivationFailure: MessageFns<ActivationFailure> = {
     message.runId = object.runId ?? "";
     message.message = object.message ?? "";
     message.rollbackFailed = object.rollbackFailed ?? undefined;
+    message.cause = object.cause ?? undefined;
     return message;
   },
 };

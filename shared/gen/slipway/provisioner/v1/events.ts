@@ -880,7 +880,11 @@ export interface ActivationFailed {
    * ROLLBACK_FAILED if the node could not restore its files or its workload, which may be down. Otherwise
    * ACTIVATION_FAILED. Not set in events from older versions.
    */
-  reason?: string | undefined;
+  reason?:
+    | string
+    | undefined;
+  /** As in RunFinished. */
+  cause?: string | undefined;
 }
 
 /** A provisioned node repeatedly returns in provisioning mode. The host backs off as it does after failures. */
@@ -1075,6 +1079,8 @@ export interface UpdateFailed {
   reason: string;
   /** A human-readable message. It may come from the node, and may contain control characters. */
   message: string;
+  /** As in RunFinished. */
+  cause?: string | undefined;
 }
 
 /** This provisioner became the leader. Never emitted by this version, which has no leader election. */
@@ -4230,7 +4236,7 @@ export const ConfirmationMissed: MessageFns<ConfirmationMissed> = {
 };
 
 function createBaseActivationFailed(): ActivationFailed {
-  return { message: "", failuresInARow: 0, nextAttemptAt: undefined, reason: undefined };
+  return { message: "", failuresInARow: 0, nextAttemptAt: undefined, reason: undefined, cause: undefined };
 }
 
 export const ActivationFailed: MessageFns<ActivationFailed> = {
@@ -4246,6 +4252,9 @@ export const ActivationFailed: MessageFns<ActivationFailed> = {
     }
     if (message.reason !== undefined) {
       writer.uint32(34).string(message.reason);
+    }
+    if (message.cause !== undefined) {
+      writer.uint32(42).string(message.cause);
     }
     return writer;
   },
@@ -4295,6 +4304,14 @@ export const ActivationFailed: MessageFns<ActivationFailed> = {
             message.reason = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.cause = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4316,6 +4333,7 @@ export const ActivationFailed: MessageFns<ActivationFailed> = {
     message.failuresInARow = object.failuresInARow ?? 0;
     message.nextAttemptAt = object.nextAttemptAt ?? undefined;
     message.reason = object.reason ?? undefined;
+    message.cause = object.cause ?? undefined;
     return message;
   },
 };
@@ -5596,7 +5614,7 @@ export const UpdateConfirmed: MessageFns<UpdateConfirmed> = {
 };
 
 function createBaseUpdateFailed(): UpdateFailed {
-  return { renewal: false, reason: "", message: "" };
+  return { renewal: false, reason: "", message: "", cause: undefined };
 }
 
 export const UpdateFailed: MessageFns<UpdateFailed> = {
@@ -5609,6 +5627,9 @@ export const UpdateFailed: MessageFns<UpdateFailed> = {
     }
     if (message.message !== undefined && message.message !== "") {
       writer.uint32(26).string(message.message);
+    }
+    if (message.cause !== undefined) {
+      writer.uint32(34).string(message.cause);
     }
     return writer;
   },
@@ -5650,6 +5671,14 @@ export const UpdateFailed: MessageFns<UpdateFailed> = {
             message.message = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.cause = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5670,6 +5699,7 @@ export const UpdateFailed: MessageFns<UpdateFailed> = {
     message.renewal = object.renewal ?? false;
     message.reason = object.reason ?? "";
     message.message = object.message ?? "";
+    message.cause = object.cause ?? undefined;
     return message;
   },
 };

@@ -447,7 +447,11 @@ export interface ListNodeRecordsResponse {
    * For the first page of a snapshot. All pages reflect at least the events up to here, so watch the events after it. An
    * older provisioner does not set it.
    */
-  position?: LogPosition | undefined;
+  position?:
+    | LogPosition
+    | undefined;
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  unassessed?: number | undefined;
 }
 
 /** The request for GetFleetTotals. */
@@ -470,6 +474,8 @@ export interface GetFleetTotalsResponse {
     | undefined;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  unassessed?: number | undefined;
 }
 
 /** The request for GetFleetHealth. */
@@ -498,6 +504,12 @@ export interface GetFleetHealthResponse {
   unavailable: string[];
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
+  /**
+   * The number of nodes in the whole site that the provisioner has yet to compare with what it would deliver. Not set if
+   * there are none. While it is set, a filter by `health` or `findings` can select the wrong nodes, so repeat the call
+   * before you act on it. It omits nodes that only await their own check-in, and those of members before 0.6.0.
+   */
+  unassessed?: number | undefined;
 }
 
 /** The health of one profile's nodes. */
@@ -2182,6 +2194,7 @@ function createBaseListNodeRecordsResponse(): ListNodeRecordsResponse {
     sorted: undefined,
     appliedFilters: [],
     position: undefined,
+    unassessed: undefined,
   };
 }
 
@@ -2204,6 +2217,9 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
     }
     if (message.position !== undefined) {
       LogPosition.encode(message.position, writer.uint32(50).fork()).join();
+    }
+    if (message.unassessed !== undefined) {
+      writer.uint32(56).int32(message.unassessed);
     }
     return writer;
   },
@@ -2269,6 +2285,14 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
             message.position = LogPosition.decode(reader, reader.uint32());
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.unassessed = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2294,6 +2318,7 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
     message.position = (object.position !== undefined && object.position !== null)
       ? LogPosition.fromPartial(object.position)
       : undefined;
+    message.unassessed = object.unassessed ?? undefined;
     return message;
   },
 };
@@ -2356,7 +2381,7 @@ export const GetFleetTotalsRequest: MessageFns<GetFleetTotalsRequest> = {
 };
 
 function createBaseGetFleetTotalsResponse(): GetFleetTotalsResponse {
-  return { total: 0, states: [], reasons: [], expiryFiltered: undefined, appliedFilters: [] };
+  return { total: 0, states: [], reasons: [], expiryFiltered: undefined, appliedFilters: [], unassessed: undefined };
 }
 
 export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
@@ -2375,6 +2400,9 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
     }
     for (const v of message.appliedFilters ?? []) {
       writer.uint32(42).string(v!);
+    }
+    if (message.unassessed !== undefined) {
+      writer.uint32(48).int32(message.unassessed);
     }
     return writer;
   },
@@ -2432,6 +2460,14 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
             message.appliedFilters.push(reader.string());
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.unassessed = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2454,6 +2490,7 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
     message.reasons = object.reasons?.map((e) => NodeReasonCount.fromPartial(e)) || [];
     message.expiryFiltered = object.expiryFiltered ?? undefined;
     message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
+    message.unassessed = object.unassessed ?? undefined;
     return message;
   },
 };
@@ -2524,6 +2561,7 @@ function createBaseGetFleetHealthResponse(): GetFleetHealthResponse {
     nextExpiryAt: undefined,
     unavailable: [],
     appliedFilters: [],
+    unassessed: undefined,
   };
 }
 
@@ -2549,6 +2587,9 @@ export const GetFleetHealthResponse: MessageFns<GetFleetHealthResponse> = {
     }
     for (const v of message.appliedFilters ?? []) {
       writer.uint32(58).string(v!);
+    }
+    if (message.unassessed !== undefined) {
+      writer.uint32(64).int32(message.unassessed);
     }
     return writer;
   },
@@ -2622,6 +2663,14 @@ export const GetFleetHealthResponse: MessageFns<GetFleetHealthResponse> = {
             message.appliedFilters.push(reader.string());
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.unassessed = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2648,6 +2697,7 @@ export const GetFleetHealthResponse: MessageFns<GetFleetHealthResponse> = {
     message.nextExpiryAt = object.nextExpiryAt ?? undefined;
     message.unavailable = object.unavailable?.map((e) => e) || [];
     message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
+    message.unassessed = object.unassessed ?? undefined;
     return message;
   },
 };
@@ -3704,7 +3754,10 @@ export const FleetServiceService = {
       Buffer.from(GetFleetTotalsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetFleetTotalsResponse => GetFleetTotalsResponse.decode(value),
   },
-  /** Counts the nodes that match a filter by health, profile, finding and expiry. */
+  /**
+   * Counts the nodes that match a filter by health, profile, finding and expiry. Without a filter, the count of a large
+   * fleet can omit the last minute's routine check-ins, and the findings that time alone has caused since.
+   */
   getFleetHealth: {
     path: "/slipway.provisioner.v1.FleetService/GetFleetHealth" as const,
     requestStream: false as const,
@@ -3795,7 +3848,10 @@ export interface FleetServiceServer extends UntypedServiceImplementation {
   listNodeRecords: handleUnaryCall<ListNodeRecordsRequest, ListNodeRecordsResponse>;
   /** Counts the records that match a filter, by state and by reason. */
   getFleetTotals: handleUnaryCall<GetFleetTotalsRequest, GetFleetTotalsResponse>;
-  /** Counts the nodes that match a filter by health, profile, finding and expiry. */
+  /**
+   * Counts the nodes that match a filter by health, profile, finding and expiry. Without a filter, the count of a large
+   * fleet can omit the last minute's routine check-ins, and the findings that time alone has caused since.
+   */
   getFleetHealth: handleUnaryCall<GetFleetHealthRequest, GetFleetHealthResponse>;
   /**
    * Restarts a node's agent with its current configuration. The record's boot_id changes when the agent is back.
@@ -3861,7 +3917,10 @@ export interface FleetServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetFleetTotalsResponse) => void,
   ): ClientUnaryCall;
-  /** Counts the nodes that match a filter by health, profile, finding and expiry. */
+  /**
+   * Counts the nodes that match a filter by health, profile, finding and expiry. Without a filter, the count of a large
+   * fleet can omit the last minute's routine check-ins, and the findings that time alone has caused since.
+   */
   getFleetHealth(
     request: GetFleetHealthRequest,
     callback: (error: ServiceError | null, response: GetFleetHealthResponse) => void,

@@ -116,6 +116,8 @@ export interface ListProfileInputsResponse {
   nextPageToken: string;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  unassessed?: number | undefined;
 }
 
 /** The values that profiles read for one node. They may contain control characters. */
@@ -736,7 +738,7 @@ export const ListProfileInputsRequest: MessageFns<ListProfileInputsRequest> = {
 };
 
 function createBaseListProfileInputsResponse(): ListProfileInputsResponse {
-  return { nodes: [], nextPageToken: "", appliedFilters: [] };
+  return { nodes: [], nextPageToken: "", appliedFilters: [], unassessed: undefined };
 }
 
 export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = {
@@ -749,6 +751,9 @@ export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = 
     }
     for (const v of message.appliedFilters ?? []) {
       writer.uint32(26).string(v!);
+    }
+    if (message.unassessed !== undefined) {
+      writer.uint32(32).int32(message.unassessed);
     }
     return writer;
   },
@@ -790,6 +795,14 @@ export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = 
             message.appliedFilters.push(reader.string());
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.unassessed = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -810,6 +823,7 @@ export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = 
     message.nodes = object.nodes?.map((e) => NodeProfileInput.fromPartial(e)) || [];
     message.nextPageToken = object.nextPageToken ?? "";
     message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
+    message.unassessed = object.unassessed ?? undefined;
     return message;
   },
 };

@@ -204,7 +204,11 @@ export interface PlanNodesResponse {
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
   /** The number of nodes in the whole plan, for a display of progress. It can be set on the first of several pages. */
-  total?: number | undefined;
+  total?:
+    | number
+    | undefined;
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  unassessed?: number | undefined;
 }
 
 function createBaseNodePlan(): NodePlan {
@@ -822,6 +826,7 @@ function createBasePlanNodesResponse(): PlanNodesResponse {
     updatesEnabled: false,
     appliedFilters: [],
     total: undefined,
+    unassessed: undefined,
   };
 }
 
@@ -847,6 +852,9 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
     }
     if (message.total !== undefined) {
       writer.uint32(56).uint32(message.total);
+    }
+    if (message.unassessed !== undefined) {
+      writer.uint32(64).int32(message.unassessed);
     }
     return writer;
   },
@@ -920,6 +928,14 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
             message.total = reader.uint32();
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.unassessed = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -944,6 +960,7 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
     message.updatesEnabled = object.updatesEnabled ?? false;
     message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
     message.total = object.total ?? undefined;
+    message.unassessed = object.unassessed ?? undefined;
     return message;
   },
 };

@@ -891,7 +891,11 @@ export interface ActivationFailed {
    * ROLLBACK_FAILED if the node could not restore its files or its workload, which may be down. Otherwise
    * ACTIVATION_FAILED. Not set in events from older versions.
    */
-  reason?: string | undefined;
+  reason?:
+    | string
+    | undefined;
+  /** As in RunFinished. */
+  cause?: string | undefined;
 }
 
 /** A provisioned node repeatedly returns in provisioning mode. The host backs off as it does after failures. */
@@ -1086,6 +1090,8 @@ export interface UpdateFailed {
   reason: string;
   /** A human-readable message. It may come from the node, and may contain control characters. */
   message: string;
+  /** As in RunFinished. */
+  cause?: string | undefined;
 }
 
 /** This provisioner became the leader. Never emitted by this version, which has no leader election. */

@@ -429,7 +429,11 @@ export interface ListNodeRecordsResponse {
    * For the first page of a snapshot. All pages reflect at least the events up to here, so watch the events after it. An
    * older provisioner does not set it.
    */
-  position?: LogPosition | undefined;
+  position?:
+    | LogPosition
+    | undefined;
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  unassessed?: number | undefined;
 }
 
 /** The request for GetFleetTotals. */
@@ -452,6 +456,8 @@ export interface GetFleetTotalsResponse {
     | undefined;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  unassessed?: number | undefined;
 }
 
 /** The request for GetFleetHealth. */
@@ -480,6 +486,12 @@ export interface GetFleetHealthResponse {
   unavailable: string[];
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
+  /**
+   * The number of nodes in the whole site that the provisioner has yet to compare with what it would deliver. Not set if
+   * there are none. While it is set, a filter by `health` or `findings` can select the wrong nodes, so repeat the call
+   * before you act on it. It omits nodes that only await their own check-in, and those of members before 0.6.0.
+   */
+  unassessed?: number | undefined;
 }
 
 /** The health of one profile's nodes. */

@@ -99,6 +99,8 @@ export interface ListProfileInputsResponse {
   nextPageToken: string;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  unassessed?: number | undefined;
 }
 
 /** The values that profiles read for one node. They may contain control characters. */

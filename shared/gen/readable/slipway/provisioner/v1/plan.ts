@@ -187,5 +187,9 @@ export interface PlanNodesResponse {
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
   /** The number of nodes in the whole plan, for a display of progress. It can be set on the first of several pages. */
-  total?: number | undefined;
+  total?:
+    | number
+    | undefined;
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  unassessed?: number | undefined;
 }

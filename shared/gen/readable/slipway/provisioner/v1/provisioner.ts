@@ -560,7 +560,7 @@ export interface Wait {
    * urgent finding, for a caller that does not show findings.
    */
   message: string;
-  /** The part of `message` that describes only the wait. Not set if `cause` says it all. */
+  /** The part of `message` that describes only the wait. Not set by older provisioners. */
   details?: string | undefined;
 }
 

@@ -1,0 +1,49 @@
+// Fits the meaning and the remedy of a cause to a site and a node.
+
+import { type Advice, type Circumstances, fillIn } from '../../../shared/model/advice.js';
+import { findCause } from '../../../shared/model/causes.js';
+import { isCallHome } from '../../../shared/model/route.js';
+import { lastFinishedRun, type NodeRecord } from '../model/node-record.js';
+import type { SiteTraits, Subject } from './subject.js';
+
+/** @param record omit it for advice about several nodes */
+export function circumstancesOf(traits: SiteTraits = {}, record?: NodeRecord): Circumstances {
+  return {
+    ...traits,
+    source: onlySource(traits) ?? (record && sourceOf(record)),
+    callsHome: record?.address ? isCallHome(record.address) : undefined,
+    isConfigured: record?.state === 'CONFIRMED',
+  };
+}
+
+function onlySource({ hasHelper, hasProfiles }: SiteTraits): Circumstances['source'] {
+  if (hasHelper === false) return 'PROFILE';
+  return hasProfiles === false ? 'HELPER' : undefined;
+}
+
+function sourceOf(record: NodeRecord): Circumstances['source'] {
+  const { state, reason, cause, profile, assessment } = record;
+  if (state === 'CONFIRMED') {
+    if (profile || assessment?.inputs?.profile) return 'PROFILE';
+    return assessment?.inputs && 'HELPER';
+  }
+  if (lastFinishedRun(record)?.configurationDigest) return profile ? 'PROFILE' : 'HELPER';
+  return findCause(reason, cause)?.source;
+}
+
+/**
+ * Returns a finding's cause, such as `could not be updated, because the helper timed out`, with its remedy.
+ *
+ * @param exact as in `findCause`
+ */
+export function explain(
+  { record, site }: Subject,
+  effect: string,
+  code: string | undefined,
+  exact?: string,
+): { readonly cause: string; readonly remedy?: Advice } {
+  const row = findCause(code, exact);
+  if (row === undefined) return { cause: code ? `${effect} (${code})` : effect };
+  const meaning = fillIn(row.meaning, circumstancesOf(site.traits, record));
+  return { cause: `${effect}, because ${meaning}`, remedy: row.remedy };
+}

@@ -1,0 +1,592 @@
+// The table of causes: what each code means, its remedy, and its effect on rollouts and renewals. The codes are stable,
+// because programs match on them. Run "npm run docs" after a change, to update the manual.
+
+import { type Advice, only, step } from './advice.js';
+
+export interface Cause {
+  /** Continues "because". SOURCE stands for the node's profile or the helper. */
+  readonly meaning: string;
+  readonly remedy: Advice;
+  /** The reason of the failures that this code describes more exactly. They have that reason's effects. */
+  readonly refines?: string;
+  /** Set if the code shows whether a profile or the helper decided. */
+  readonly source?: 'PROFILE' | 'HELPER';
+  /** What a run that is deferred for this cause waits for. */
+  readonly deferredBy?: 'SOURCE' | 'NODE' | 'ENROLMENT' | 'SIGNER' | 'DOWNLOAD';
+  /**
+   * What a rollout does with such an update. By default, it counts the failure towards its limit and attributes it to the
+   * content. COUNT does only the first, and EXEMPT neither. STOP leaves the node untouched.
+   */
+  readonly rollout?: 'COUNT' | 'EXEMPT' | 'RETRY' | 'RETRY_THEN_STOP' | 'STOP';
+  /** WHOLE_NODE: the renewal of any credential would have failed. ON_NODE: the agent requests none for a while. */
+  readonly renewal?: 'WHOLE_NODE' | 'ON_NODE';
+  /** True if such a failed update or renewal lies with the site or an operator, not with the node. */
+  readonly isWithdrawn?: true;
+  /** True if the failure shows that the configuration reached the node. */
+  readonly isAfterDelivery?: true;
+  /** True if a machine that is switched off or deleted ends a run in this way. */
+  readonly mayHaveLeft?: true;
+  /** True if a change of the profiles ends the node's backoff. */
+  readonly endsWithEdit?: true;
+}
+
+type Table = Record<string, Cause>;
+
+export const approve: Advice = step(
+  'APPROVE',
+  'Run "slipway agent status" on the machine, and if it shows the same node key, run "slipway identity approve NAME FINGERPRINT"',
+);
+
+/** Why the helper did not return a usable reply. */
+export const helperFailures = {
+  HELPER_TIMEOUT: {
+    meaning: 'the helper timed out',
+    remedy:
+      'Make the helper faster, or increase helper_timeout. Check that no child process keeps its output open',
+  },
+  HELPER_EXIT: {
+    meaning: 'the helper exited with an error',
+    remedy: 'Fix the helper. The message includes its standard error',
+  },
+  HELPER_EMPTY: {
+    meaning: 'the helper printed nothing',
+    remedy: 'Make the helper print a reply. It can return defer to skip the node',
+  },
+  HELPER_INVALID: {
+    meaning: "the helper's reply is invalid",
+    remedy: "Fix the helper's reply at the position or key named in the message",
+  },
+  HELPER_TOO_LARGE: {
+    meaning: "the helper's reply is too large",
+    remedy: "Reduce the size of the helper's reply",
+  },
+  HELPER_NOT_FOUND: {
+    meaning: 'the helper could not be started',
+    remedy:
+      'Check that the helper setting names an executable file and that its interpreter is installed. No restart is needed',
+  },
+} as const satisfies Table;
+
+/** Why a machine did not prove its right to a name. */
+export const proofFailures = {
+  JOIN_JWT_MISSING: {
+    meaning: 'the name needs a JWT, and the machine cannot present one',
+    remedy:
+      'If the machine is yours, give it a current agent with a join_command. Otherwise, investigate the machine at that address',
+  },
+  JOIN_JWT_INVALID: {
+    meaning: "the machine's JWT is not valid",
+    remedy:
+      "Make join_command request a new JWT with an expiry, for the audience in SLIPWAY_JOIN_AUDIENCE. Check the rule's issuer and keys, and the provisioner's clock. If all are correct, investigate the machine at that address",
+  },
+  JOIN_CLAIM_MISMATCH: {
+    meaning: "the machine's JWT lacks a value that the join rule requires",
+    remedy:
+      "If the machine is yours, correct its account or role, or the join rule's claims. Otherwise, investigate the machine at that address",
+  },
+  JOIN_NAME_MISMATCH: {
+    meaning: 'the join rule does not give the machine this name',
+    remedy:
+      "If the machine is yours, correct its host name, or the join rule's identity and names. Otherwise, investigate the machine at that address",
+  },
+  JOIN_RULE_UNKNOWN: {
+    meaning: "the provisioner does not have the token's join rule",
+    remedy:
+      'Add the rule to join on every provisioner and restart them, or give the machine a token for another rule',
+  },
+  TPM_UNAVAILABLE: {
+    meaning: 'the name needs a TPM, and the machine has none that it can use',
+    remedy:
+      'If the machine is yours, enable its TPM 2.0, install tpm2-tools and a current agent, and check that slipway agent status shows the TPM',
+  },
+  TPM_MISMATCH: {
+    meaning: 'the machine does not have the TPM that is listed for the name',
+    remedy:
+      'Investigate the machine at that address. If it is yours, put a hash from its slipway agent status into attestation.tpm',
+  },
+  TPM_CERTIFICATE_INVALID: {
+    meaning: "the certificate of the machine's TPM does not verify",
+    remedy:
+      "Add the manufacturer's root and intermediate CAs to attestation.tpm_ca, or list a key of the TPM that has a certificate",
+  },
+  TPM_NOT_LISTED: {
+    meaning: 'every name needs a TPM, and none is listed for this one',
+    remedy: "Add the name to attestation.tpm, with a hash from the machine's slipway agent status",
+  },
+} as const satisfies Table;
+
+/** Why a run failed. */
+export const runFailures = {
+  UNREACHABLE: {
+    meaning: 'the node is unreachable',
+    remedy: [
+      only(
+        'DIALLED',
+        'Check that the agent is running, that the provisioner can reach its port, and that node_networks allows its address. If the node is behind a NAT or a proxy, or in a swarm, set trust_advertised_host in discovery',
+      ),
+      only('CALLS_HOME', 'Check that the agent is running and can reach discovery'),
+    ],
+    rollout: 'RETRY',
+    renewal: 'WHOLE_NODE',
+    mayHaveLeft: true,
+  },
+  IDENTITY_MISMATCH: {
+    meaning: 'a different node responded at the address',
+    remedy:
+      'If the address was reassigned, the next report corrects it. Otherwise, look for two machines behind one address, which need trust_advertised_host in discovery',
+    mayHaveLeft: true,
+  },
+  NOT_PROVISIONING: {
+    meaning: 'the node is no longer in provisioning mode',
+    remedy: 'Nothing, if the node is configured. Otherwise, return it to provisioning mode',
+  },
+  FEATURE_MISSING: {
+    meaning: 'the agent lacks a required feature',
+    remedy: 'Give the node a provisioning token, upgrade its agent, make it managed, or disable the feature',
+  },
+  PROOF_INVALID: {
+    meaning: 'the node has a different provisioning secret',
+    remedy:
+      "Add the node's secret to token or token_file. During a rotation, list both the old and the new secret",
+  },
+  SECRET_MISMATCH: {
+    meaning: "the secret in the node's token differs from the one that its agent uses",
+    remedy:
+      'Check how the node was built: its token and its agent use different secrets. If the token setting is empty, set it',
+  },
+  RPC_FAILED: {
+    meaning: 'an RPC to the node failed',
+    remedy: ["Check the agent's log", step('EDIT', 'If the node rejected its configuration, correct SOURCE')],
+    mayHaveLeft: true,
+  },
+  MESSAGE_TOO_LARGE: {
+    meaning: 'a message exceeded the size limit',
+    remedy: 'Increase max_inventory, or reduce the size of the facts or the configuration',
+  },
+  REPLY_INVALID: {
+    meaning: "the node's reply violates the node contract",
+    remedy: "Check the agent's version and report the bug",
+  },
+  RUN_TIMEOUT: { meaning: 'the run timed out', remedy: 'Find the slow step, or increase run_timeout' },
+  TOKEN_INVALID: {
+    meaning: "the node's provisioning token is not valid for this site",
+    remedy:
+      'Check the node\'s token with "slipway token verify". Give the node a token for this site, or set jwt_verify_cert to the signer\'s public key, not its seed. If you did not issue the token, investigate the node',
+  },
+  TOKEN_REVOKED: {
+    meaning: "the node's provisioning token is revoked",
+    remedy: 'Give the node a new token and restart its agent, unless it is meant to be locked out',
+  },
+  IDENTITY_NOT_ALLOWED: {
+    meaning: "the node's provisioning token is for other identities",
+    remedy: "Correct the node's identity, or give it a token whose --identity patterns match it",
+  },
+  TOKEN_EXHAUSTED: {
+    meaning: "the node's provisioning token has no use left",
+    remedy: ['Give the node a new token, or approve it', approve],
+  },
+  KEY_MISMATCH: {
+    meaning: 'the name is bound to another node key',
+    remedy: ['Approve the machine that claims the name only if it replaces the node', approve],
+  },
+  KEY_REQUIRED: {
+    meaning: 'the node has no node key',
+    remedy: "Upgrade the node's agent, or set node_keys to optional",
+  },
+  NODE_RETIRED: {
+    meaning: 'the name is retired',
+    remedy:
+      'Switch the machine off. To use the name again, run "slipway identity forget NAME", then reset or approve the machine',
+  },
+  BINDINGS_LIMIT: {
+    meaning: 'the site has reached its limit of bindings',
+    remedy: 'Run "slipway identity forget" for unused names, or increase records.max_count',
+  },
+  KEY_PROOF_INVALID: {
+    meaning: 'the node failed to prove possession of its key',
+    remedy: "Check the agent's version. If it is correct, investigate which machine responds at that address",
+  },
+  KEY_CHANGED: {
+    meaning: "the node's key does not match the credentials issued for it",
+    remedy: [
+      'Look for a second provisioner',
+      only(
+        'HELPER',
+        'Make the helper sign the certificate request in its input, or omit certificate from its reply',
+      ),
+    ],
+  },
+  CSR_INVALID: {
+    meaning: "the node's certificate request is invalid",
+    remedy: "Check the agent's version. If it is correct, investigate which machine responds at that address",
+  },
+  CSR_DENIED: {
+    meaning: 'a name in the certificate request is denied',
+    remedy:
+      'Nothing, if cert_deny_list and cert_allowed_names are correct: no certificate is issued for that name',
+  },
+  CERTIFICATE_DENIED: {
+    meaning: 'a certificate would hold a role in this site, or has a denied name',
+    remedy: step(
+      'EDIT',
+      "Investigate why the node has that name. If it is legitimate, narrow tls.roles or cert_deny_list, request other names, or sign nodes' certificates with a CA that is not in tls.ca",
+    ),
+  },
+  KEY_INVALID: {
+    meaning: 'SOURCE supplied an unusable private key',
+    remedy: step(
+      'EDIT',
+      'Convert the key (openssl rsa -traditional), enable features.jwt, or make SOURCE omit key',
+    ),
+  },
+  SERVER_CLAIMS_EXPIRED: {
+    meaning: 'SOURCE gave an expiry time that has passed or is too close',
+    remedy: step(
+      'EDIT',
+      'Fix exp in SOURCE: a number below 1000000000 means seconds from now, and a larger one means Unix seconds',
+    ),
+  },
+  SIGNING_FAILED: {
+    meaning: 'the server token or a certificate could not be signed',
+    remedy:
+      "Check jwt_signing_key and jwt_signing_token. For a certificate, check the certificates settings and Vault's role",
+  },
+  PROFILE_FAILED: {
+    meaning: 'its profile could not be rendered',
+    remedy: step('EDIT_PROFILES', "Fix the template at the file and line in the message, or the node's data"),
+    endsWithEdit: true,
+  },
+  SECRET_MISSING: {
+    meaning: 'a secret is missing or unusable',
+    remedy: [
+      "Provide the secret's file, readable by the provisioner's user. No restart is needed",
+      only('CLUSTER', 'Every member needs the file'),
+      only('CONFIGURED', 'Until then, updates leave the node alone'),
+    ],
+    rollout: 'EXEMPT',
+    isWithdrawn: true,
+    endsWithEdit: true,
+  },
+  EMPTY_CONFIGURATION: {
+    meaning: 'SOURCE gave it no configuration',
+    remedy: step('EDIT', 'Make SOURCE give the node a configuration, or defer it'),
+  },
+  FENCE_AHEAD: {
+    meaning: 'the node has a fence from a provisioner whose clock is far ahead',
+    remedy: step(
+      'RUN',
+      'Correct the clocks, then run "slipway provision NAME --force". Otherwise, the node rejects runs until the time of the fence has passed',
+    ),
+  },
+  PROVISIONING_ENABLED: {
+    meaning: 'the configuration would leave the node in provisioning mode',
+    remedy: step('EDIT', 'Make SOURCE set "plugin.choria.server.provision": "false"'),
+  },
+  RESTARTED_UNCONFIGURED: {
+    meaning: 'the node restarted but is still in provisioning mode',
+    remedy: "Check the node's log and disk: its configuration is being discarded",
+  },
+  ...proofFailures,
+  ...helperFailures,
+} as const satisfies Table;
+
+/** Why a requested upgrade did not happen. */
+export const upgradeFailures = {
+  UPGRADE_REFUSED: {
+    meaning: 'SOURCE requested an upgrade that cannot be started',
+    remedy: step(
+      'EDIT',
+      'Set upgrades_repository or upgrades_optional, or make SOURCE omit upgrade for such nodes',
+    ),
+  },
+  UPGRADE_RPC_FAILED: {
+    meaning: 'the node failed to install the requested release',
+    remedy: "Check the agent's log, that upgrades_repository has the release, and that the node can reach it",
+  },
+  UPGRADE_LOOP: {
+    meaning: 'repeated upgrades have no effect or alternate between versions',
+    remedy: [
+      step(
+        'EDIT',
+        'Check which release the repository serves for that version, and which version SOURCE requests',
+      ),
+      'A manual retry resets the count of upgrades, which otherwise expires after two hours',
+    ],
+  },
+} as const satisfies Table;
+
+const refusal: Cause = {
+  meaning: 'SOURCE refuses it',
+  remedy: [
+    step('EDIT', 'If the node is yours, make SOURCE accept it'),
+    only('NEW', 'If it is not yours, investigate the machine at that address'),
+    only(
+      'CONFIGURED',
+      'Until then it keeps its files, but its credentials will expire. If it is not yours, run "slipway identity retire NAME"',
+    ),
+  ],
+  renewal: 'WHOLE_NODE',
+  endsWithEdit: true,
+};
+
+/** The reasons that a node's record can have. */
+export const recordFailures = {
+  ...runFailures,
+  ...upgradeFailures,
+  NODE_REFUSED: refusal,
+  CONFIRMATION_MISSED: {
+    meaning: 'the node did not confirm its configuration in time',
+    remedy: [
+      only('NEW', "Check the node's log. If the node is up, check that its agent can reach discovery"),
+      only('CONFIGURED', "Check in the node's log why it did not activate the files"),
+    ],
+    isAfterDelivery: true,
+  },
+  ACTIVATION_FAILED: {
+    meaning: 'the activation failed',
+    remedy: step('EDIT', "Fix or revert SOURCE, or fix the node's hooks"),
+    renewal: 'ON_NODE',
+    isAfterDelivery: true,
+  },
+  ROLLBACK_FAILED: {
+    meaning: 'the activation and its rollback failed',
+    remedy: [
+      "Check the node's workload now, because it may be down",
+      step('EDIT', 'Fix the cause on the node or in SOURCE'),
+    ],
+    renewal: 'ON_NODE',
+    isAfterDelivery: true,
+  },
+  NODE_GONE: {
+    meaning: 'the node stopped reporting',
+    remedy: 'Check that the node is running and that its agent can reach discovery',
+  },
+} as const satisfies Table;
+
+/** Why a run was deferred. Such a run has no reason, because released commands take a reason for a failure. */
+export const deferrals = {
+  PROFILE_DEFERRED: {
+    meaning: 'its profile defers it',
+    remedy: step('EDIT_PROFILES', 'When the node is to be configured, remove defer from its profile'),
+    deferredBy: 'SOURCE',
+  },
+  HELPER_DEFERRED: {
+    meaning: 'the helper deferred it',
+    remedy: [
+      only('PROFILES', step('EDIT_PROFILES', 'If the node should have a profile, add one that matches it')),
+      'Check why the helper defers the node',
+    ],
+    deferredBy: 'SOURCE',
+  },
+  NO_PROFILE: {
+    meaning: 'no profile matches it',
+    remedy: step('EDIT_PROFILES', "Add a profile that matches the node, or correct a profile's match"),
+    deferredBy: 'SOURCE',
+  },
+  NO_REVISION: {
+    meaning: 'no revision of the profiles is in use',
+    remedy: 'Publish the profiles with "slipway apply"',
+    deferredBy: 'SOURCE',
+  },
+  NODE_DEFERRED: {
+    meaning: 'the node asked for a later attempt',
+    remedy: "If this persists, check the agent's log",
+    deferredBy: 'NODE',
+    mayHaveLeft: true,
+  },
+  SIGNER_UNAVAILABLE: {
+    meaning: 'the certificate signer is unavailable',
+    remedy: 'Fix the signer. No restart is needed',
+    deferredBy: 'SIGNER',
+  },
+  AGENT_DOWNLOADING: {
+    meaning: 'it is downloading its agent',
+    remedy: 'Wait for the download',
+    deferredBy: 'DOWNLOAD',
+  },
+  STORE_UNAVAILABLE: {
+    meaning: "the site's store is unavailable",
+    remedy: 'Run "slipway status", which shows the fault',
+    deferredBy: 'ENROLMENT',
+  },
+  PROOF_OUTDATED: {
+    meaning: 'the rules for its name changed during the run',
+    remedy: 'Wait for the next attempt',
+    deferredBy: 'ENROLMENT',
+  },
+  APPROVAL_REQUIRED: { meaning: "it needs an operator's approval", remedy: approve, deferredBy: 'ENROLMENT' },
+  ENROLMENT_CLOSED: {
+    meaning: 'enrolment is closed',
+    remedy:
+      'The store was restored or failed over, and may have lost bindings. Follow the recovery steps in docs/guides/back-up-and-restore.md, which end with "slipway identity open"',
+    deferredBy: 'ENROLMENT',
+  },
+  ISSUER_UNAVAILABLE: {
+    meaning: 'the JWT issuer is unavailable',
+    remedy:
+      "Check the issuer, the machine's join_command, and that the provisioner can load the rule's keys. The machine is retried automatically. If it is not yours, investigate its address",
+    deferredBy: 'ENROLMENT',
+  },
+} as const satisfies Table;
+
+export const causes = {
+  ...recordFailures,
+  ...deferrals,
+  PROFILE_REFUSED: {
+    ...refusal,
+    meaning: 'its profile refuses it',
+    refines: 'NODE_REFUSED',
+    source: 'PROFILE',
+  },
+  HELPER_REFUSED: { ...refusal, meaning: 'the helper refuses it', refines: 'NODE_REFUSED', source: 'HELPER' },
+  CUT_OFF: {
+    meaning: 'the change cut it off from the site',
+    remedy: step(
+      'EDIT',
+      'Unless discovery was down, fix or revert the change that cut the node off, such as a firewall rule or a route',
+    ),
+    refines: 'ACTIVATION_FAILED',
+  },
+  AGENT_UPGRADE_FAILED: {
+    meaning: 'its agent could not be upgraded',
+    remedy: step('EDIT', "Correct agent_release, or the cause on the archive's server or on the node"),
+    refines: 'ACTIVATION_FAILED',
+  },
+  AGENT_FELL_BACK: {
+    meaning: 'its new agent did not stay up',
+    remedy: step(
+      'EDIT',
+      "Find the cause in the log of the node's agent. Repair the node, or correct or revert agent_release",
+    ),
+    refines: 'ACTIVATION_FAILED',
+  },
+  CONFIGURED_ELSEWHERE: {
+    meaning: 'it has a configuration from elsewhere',
+    remedy: 'Check the machine. If it is yours, run "slipway reprovision NAME"',
+    refines: 'NOT_PROVISIONING',
+  },
+  // Only updates, renewals and plans have the remaining reasons.
+  DEFERRED: {
+    meaning: 'the run is deferred',
+    remedy: step('EDIT', 'Check why SOURCE or the node defers the run'),
+  },
+  NOT_UPDATABLE: {
+    meaning: 'the node cannot take this change as an update',
+    remedy: step(
+      'EDIT',
+      'Check that the node is enrolled and its agent is current, and that SOURCE still gives it its certificates',
+    ),
+    rollout: 'COUNT',
+  },
+  NODE_BUSY: {
+    meaning: 'another operation has the node',
+    remedy: 'Wait for that operation',
+    rollout: 'COUNT',
+  },
+  PROFILES_CHANGED: {
+    meaning: 'the profiles changed after the plan',
+    remedy: 'Review the changed profiles with "slipway plan"',
+    rollout: 'STOP',
+    isWithdrawn: true,
+  },
+  PLAN_CHANGED: {
+    meaning: 'its content changed after the plan',
+    remedy: 'Review the effect of the node\'s new facts with "slipway plan NAME"',
+    rollout: 'EXEMPT',
+  },
+  PROFILE_LOST: {
+    meaning: 'no profile matches it any more',
+    remedy: [
+      step('EDIT_PROFILES', "Updates leave the node alone. Correct the profile's match or the data file"),
+      only('HELPER', 'To pass the node to the helper, see "slipway plan NAME --allow-removal"'),
+    ],
+    rollout: 'EXEMPT',
+  },
+  REMOVAL_NOT_PLANNED: {
+    meaning: 'the update would make an unplanned removal',
+    remedy: step('EDIT', 'Check that SOURCE still gives the node its certificates'),
+    rollout: 'EXEMPT',
+  },
+  SITE_UNAVAILABLE: {
+    meaning: 'the site could not send it',
+    remedy: 'Check "slipway status" for a fault of the signer or the store',
+    rollout: 'RETRY_THEN_STOP',
+    isWithdrawn: true,
+  },
+  TIMEOUT: {
+    meaning: 'the wait ended first',
+    remedy: 'Check why the step in the message is slow, or pass a longer --wait',
+  },
+  CANCELLED: {
+    meaning: 'the run was cancelled',
+    remedy: 'Unless its rollout was stopped, check that "slipway status" shows no pause or fault',
+    rollout: 'STOP',
+    renewal: 'WHOLE_NODE',
+    isWithdrawn: true,
+  },
+  PATH_NOT_ALLOWED: {
+    meaning: 'its agent may not write a path',
+    remedy: step(
+      'EDIT',
+      "Correct the path, or add its directory to allowed_paths in the node's agent.yaml and restart the agent. For a managed node, add it to a service's paths in the profile",
+    ),
+  },
+  NO_DELIVERY: {
+    meaning: "the provisioner has not stored the node's last configuration",
+    remedy: step(
+      'UPDATE',
+      'If the site was restored, first check that it has your latest profiles. Then run "slipway update NAME"; later plans cover the node',
+    ),
+  },
+  NODE_REVERTED: {
+    meaning: "the node has an earlier configuration than the helper's last delivery",
+    remedy: step('UPDATE', 'Run "slipway update NAME"'),
+  },
+  DIGEST_KEY_CHANGED: {
+    meaning: "the digests of the node's last configuration have another key",
+    remedy: step('UPDATE', 'Restore the previous digest_key_file, or run "slipway update NAME"'),
+  },
+  INPUT_TOO_LARGE: {
+    meaning: "the node's inventory was too large to store",
+    remedy: "Reduce the node's facts. An update still sends nothing if nothing has changed",
+  },
+  HELPER_NOT_CALLED: {
+    meaning: 'the node matches no profile, and helper_dry_run is off',
+    remedy: [
+      only(
+        'PROFILES',
+        step('EDIT_PROFILES', "Add a profile that matches the node, or correct a profile's match"),
+      ),
+      'If the helper is meant to configure the node, and changes nothing when its input has dry_run, set helper_dry_run: true',
+    ],
+  },
+  INSPECTION_PENDING: {
+    meaning: "the node's facts or files have changed, and have not been fetched yet",
+    remedy: "Wait for the node's next check-in, after which the provisioner fetches its changed facts",
+  },
+  REPLACEMENT_PENDING: {
+    meaning: 'another machine may have replaced the node',
+    remedy: 'See "slipway why NAME"',
+  },
+  PLAN_TIMEOUT: {
+    meaning: "the node's evaluation did not finish before the call's deadline",
+    remedy: 'Pass a longer --timeout',
+  },
+} as const satisfies Table;
+
+const byCode: ReadonlyMap<string, Cause> = new Map(Object.entries(causes));
+
+/**
+ * Returns the row of a code, or undefined if this release does not know it.
+ *
+ * @param exact its row is returned instead if it refines `code`
+ */
+export function findCause(code = '', exact = ''): Cause | undefined {
+  const refined = byCode.get(exact);
+  return refined?.refines === code ? refined : byCode.get(code);
+}
+
+/** See {@link Cause.isWithdrawn}. */
+export function isWithdrawn(reason: string | undefined): boolean {
+  return findCause(reason)?.isWithdrawn === true;
+}
