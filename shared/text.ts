@@ -13,6 +13,22 @@ export function clip(text: string, maxBytes: number): string {
   return decoder.decode(buffer.subarray(0, written));
 }
 
+/** Returns the end of the text, with at most `maxBytes` of UTF-8 and no partial character. */
+export function lastBytes(text: string, maxBytes: number): string {
+  const bytes = encoder.encode(text);
+  let start = Math.max(0, bytes.length - maxBytes);
+  while (((bytes[start] ?? 0) & 0xc0) === 0x80) start += 1;
+  return decoder.decode(bytes.subarray(start));
+}
+
+/** Shortens a failure of several lines. It keeps the summary in the first line, and the end of the output after it. */
+export function keepEnds(text: string, maxBytes: number): string {
+  const [firstLine = '', ...output] = text.split('\n');
+  if (output.length === 0 || encoder.encode(text).length <= maxBytes) return text;
+  const summary = `${clip(firstLine, maxBytes / 2)}\n`;
+  return summary + lastBytes(output.join('\n'), maxBytes - encoder.encode(summary).length);
+}
+
 /** Quotes, escapes and truncates untrusted text for use in a message. */
 export function quote(text: string): string {
   return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text);

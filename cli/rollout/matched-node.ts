@@ -1,30 +1,34 @@
 // The form in which a command keeps each node of its selection. The decoded records of a large site would fill the heap.
 
 import { NodeHealth } from '../../shared/gen/slipway/provisioner/v1/findings.js';
-import { NodeCondition, NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 
-export interface MatchedNode extends Pick<NodeRecord, 'identity' | 'state'> {
+export interface MatchedNode extends Pick<NodeRecord, 'identity' | 'state' | 'health' | 'profile'> {
+  /** The cause of the most urgent finding. It is no reason for concern that a node is outdated or being checked. */
+  readonly cause?: string | undefined;
   readonly hasLocalEdits: boolean;
   readonly isCloned: boolean;
-  /** The record's protobuf encoding, with one character for each byte. */
-  readonly encoded: string;
-  /** True if a plan has found a change since the record was read. */
-  readonly isOutdated?: true;
 }
 
 export function matchedNode(record: NodeRecord): MatchedNode {
+  const { identity, state, health, profile, findings } = record;
+  const finding = findings.find(({ code }) => code !== 'BEING_CHECKED' && code !== 'OUTDATED');
   return {
-    identity: record.identity,
-    state: record.state,
+    identity,
+    state,
+    health,
+    profile,
+    cause: finding?.cause,
     hasLocalEdits: Boolean(record.installation?.modifiedCount),
     isCloned: Boolean(record.clone),
-    encoded: Buffer.from(NodeRecord.encode(record).finish()).toString('latin1'),
   };
 }
 
-export function recordOf({ encoded, isOutdated }: MatchedNode): NodeRecord {
-  const record = NodeRecord.decode(Buffer.from(encoded, 'latin1'));
-  if (record.installation === undefined || !isOutdated) return record;
-  const health = record.health === NodeHealth.WELL ? NodeHealth.OUTDATED : record.health;
-  return { ...record, health, installation: { ...record.installation, condition: NodeCondition.OUTDATED } };
+/** Returns the node as a plan has found it, which may have waited for an edit to be loaded. */
+export function asOutdated(node: MatchedNode): MatchedNode {
+  return node.cause === undefined && node.health ? { ...node, health: NodeHealth.OUTDATED } : node;
+}
+
+export function recordOf({ cause, ...node }: MatchedNode): NodeRecord {
+  return NodeRecord.create({ ...node, findings: cause === undefined ? [] : [{ cause }] });
 }

@@ -8,6 +8,7 @@ import {
   RolloutOperation,
   RolloutResult,
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { shortRevision } from '../../shared/model/profiles-revision.js';
 import { quoteWord } from '../../shared/process/shell-words.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
@@ -15,6 +16,7 @@ import { type ConnectionOptions, connectionWords } from '../connection/options.j
 import { failedProfile } from '../presentation/describe/attention.js';
 import { resultOf, totalsOf } from '../presentation/describe/rollouts.js';
 import { enumName } from '../presentation/text/enum-name.js';
+import { printableLines } from '../presentation/text/multiline.js';
 import { colourise } from '../presentation/text/style.js';
 import { formatClock } from '../presentation/text/time.js';
 import type { View } from '../presentation/text/view.js';
@@ -74,17 +76,18 @@ export class RolloutReport {
 
   /** Prints a line for each node that did not succeed. */
   #nodeFinished(node: RolloutNode): void {
-    const { identity, reason, message } = node;
+    const { identity, reason, message, output } = node;
     const result = enumName(RolloutResult, node.result);
     const wasAbsent = this.#results.has(identity);
-    this.#results.set(identity, { identity, result, reason, message });
+    this.#results.set(identity, { identity, result, reason, message, output });
     if (result === 'FAILED') this.#failures += 1;
     const word = colourise(
       { text: resultOf(node), style: result === 'FAILED' ? 'bad' : 'quiet' },
       this.#view,
     );
     const detail = printable([reason, message].filter((text) => text !== '' && text !== 'ABSENT').join(': '));
-    if (result !== 'SUCCEEDED') this.#draw([`${printable(identity)} ${word}: ${detail}`]);
+    const lines = printableLines(output ?? '').map((line) => `  ${line}`);
+    if (result !== 'SUCCEEDED') this.#draw([`${printable(identity)} ${word}: ${detail}`, ...lines]);
     else this.#draw(wasAbsent ? [`${printable(identity)} has returned, and was updated`] : []);
   }
 
@@ -159,7 +162,7 @@ export function commandFrom(args: readonly string[], identity: string): string {
 }
 
 export function undoCommand(revision: string, connection: ConnectionOptions): string {
-  return commandLine(['apply', '--revision', revision, ...connectionWords(connection)]);
+  return commandLine(['apply', '--revision', shortRevision(revision), ...connectionWords(connection)]);
 }
 
 function commandLine(args: readonly string[]): string {

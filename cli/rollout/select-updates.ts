@@ -10,7 +10,7 @@ import { failedElsewhere, fetchPlan, planApiOf } from '../connection/plan.js';
 import { filterOf } from '../options/node-filter.js';
 import { withNodeProgress } from '../presentation/text/progress.js';
 import type { Terminal } from '../terminal.js';
-import type { MatchedNode } from './matched-node.js';
+import { asOutdated, type MatchedNode } from './matched-node.js';
 import { warnAbout, warnAboutNodes } from './update-warnings.js';
 
 export interface UpdateSelection {
@@ -82,7 +82,8 @@ export async function selectUpdates(
   const selected: MatchedNode[] = [];
   for (const record of matching) {
     const node = plans.get(record.identity);
-    if (isOneUpdate || node?.selected) selected.push(asPlanned(record, node));
+    if (isOneUpdate || node?.selected)
+      selected.push(node?.result === PlanResult.CHANGED ? asOutdated(record) : record);
     else if (record.state !== NodeState.CONFIRMED) leftOut.unconfirmed += 1;
     // A node without a plan has stopped matching the filter since it was listed.
     else if (node !== undefined) leftOut[leftOutKey(node)] += 1;
@@ -122,9 +123,4 @@ export function describeLeftOut(unselected: readonly NodePlan[]): string[] {
 
 function leftOutKey({ leftOutReason }: NodePlan): keyof typeof reasons {
   return leftOutKeys.get(leftOutReason) ?? 'unchanged';
-}
-
-/** The records were read before the plan, which may have waited for an edit to be loaded. */
-function asPlanned(node: MatchedNode, plan: NodePlan | undefined): MatchedNode {
-  return plan?.result === PlanResult.CHANGED ? { ...node, isOutdated: true } : node;
 }

@@ -5,11 +5,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { pageSize } from '../../client/pages.js';
 import { startRollout } from '../../client/start-rollout.js';
 import { durationMs } from '../../shared/config/durations.js';
-import {
-  FleetServiceService,
-  type NodeFilter,
-  NodeState,
-} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { FleetServiceService, type NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { Rollout, RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { toDuration } from '../../shared/grpc/time.js';
@@ -34,7 +30,7 @@ import {
 } from '../options/node-filter.js';
 import { parseTimeout, wholeNumberParser } from '../options/parsers.js';
 import { type OperationName, operations } from '../presentation/describe/rollouts.js';
-import { RecordTable, totalsLine } from '../presentation/fleet/lines.js';
+import { briefColumns, RecordTable } from '../presentation/fleet/lines.js';
 import { jsonDocument } from '../presentation/json/print.js';
 import { type ProgressTerminal, withNodeProgress } from '../presentation/text/progress.js';
 import type { View } from '../presentation/text/view.js';
@@ -319,19 +315,12 @@ export function warnIfUnanswered(error: unknown): never {
 }
 
 function* selectionText(selected: readonly MatchedNode[], maxRows: number, view: View): Generator<string> {
-  const table = new RecordTable(view);
+  const table = new RecordTable(view, briefColumns([], 'truncate'));
   const shown = selected.slice(0, maxRows);
   for (let first = 0; first < shown.length; first += pageSize)
     yield `${table.lines(shown.slice(first, first + pageSize).map(recordOf)).join('\n')}\n`;
-  const states = Object.values(NodeState).map((state) => ({
-    state,
-    count: selected.filter((record) => record.state === state).length,
-  }));
-  const lines = [
-    ...(selected.length > maxRows ? [`${selected.length - maxRows} more; --dry-run lists all`] : []),
-    `Selected ${totalsLine({ total: selected.length, states }, view)}`,
-  ];
-  yield `${lines.join('\n')}\n`;
+  if (selected.length > maxRows) yield `${selected.length - maxRows} more; --dry-run lists all\n`;
+  yield `Selected ${count(selected.length, 'node')}\n`;
 }
 
 function parseFrom(text: string): string {

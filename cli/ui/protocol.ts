@@ -38,6 +38,8 @@ export interface Link {
 export interface Banner {
   readonly title: string;
   readonly text: string;
+  /** The lines of a hook's output or of another message. */
+  readonly output?: readonly string[];
   readonly tone: Tone;
   /** What to do. Backticks enclose commands. */
   readonly advice?: string;
@@ -122,8 +124,10 @@ export interface Overview {
   readonly paused: boolean;
   /** The problems of the services. Every page shows them. */
   readonly banners: readonly Banner[];
-  /** The problems of nodes, machines and rollouts, the most urgent first. */
+  /** One item for each cause that needs an operator, except a pause. The most urgent is first. */
   readonly attention: readonly Banner[];
+  /** Why `attention` and the counts may be incomplete. */
+  readonly gaps: readonly string[];
   readonly pendingMachines: number;
   readonly runningRollouts: readonly RolloutRow[];
   readonly states: readonly StateName[];
@@ -334,14 +338,16 @@ export interface RolloutResultRow {
   readonly identity: string;
   readonly result: TonedText;
   readonly detail: string;
+  /** The lines of the hook's output. */
+  readonly output: readonly string[];
 }
 
 export interface RolloutDetails extends RolloutRow {
-  /** Why it stopped. Empty if it has not. */
-  readonly stopped: string;
+  /** Precedes the totals: a percentage, or a word if the rollout has failed or stopped. */
+  readonly headline: string;
+  /** Says why it stopped, and whether new machines still receive a profile that failed. It can be empty. */
+  readonly notice: string;
   readonly next: 'stop' | 'cancel' | 'resume' | 'plan' | 'none';
-  /** Empty unless new machines still receive a profile that failed. */
-  readonly warning: string;
   /** The first nodes that are still absent. */
   readonly absent: readonly RolloutResultRow[];
   readonly moreAbsent: number;

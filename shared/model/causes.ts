@@ -11,6 +11,8 @@ export interface Cause {
   readonly refines?: string;
   /** Set if the code shows whether a profile or the helper decided. */
   readonly source?: 'PROFILE' | 'HELPER';
+  /** The problem of the site that has this cause too. Views list the nodes under it. */
+  readonly origin?: string;
   /** What a run that is deferred for this cause waits for. */
   readonly deferredBy?: 'SOURCE' | 'NODE' | 'ENROLMENT' | 'SIGNER' | 'DOWNLOAD';
   /**
@@ -43,27 +45,33 @@ export const helperFailures = {
     meaning: 'the helper timed out',
     remedy:
       'Make the helper faster, or increase helper_timeout. Check that no child process keeps its output open',
+    origin: 'HELPER_FAILING',
   },
   HELPER_EXIT: {
     meaning: 'the helper exited with an error',
     remedy: 'Fix the helper. The message includes its standard error',
+    origin: 'HELPER_FAILING',
   },
   HELPER_EMPTY: {
     meaning: 'the helper printed nothing',
     remedy: 'Make the helper print a reply. It can return defer to skip the node',
+    origin: 'HELPER_FAILING',
   },
   HELPER_INVALID: {
     meaning: "the helper's reply is invalid",
     remedy: "Fix the helper's reply at the position or key named in the message",
+    origin: 'HELPER_FAILING',
   },
   HELPER_TOO_LARGE: {
     meaning: "the helper's reply is too large",
     remedy: "Reduce the size of the helper's reply",
+    origin: 'HELPER_FAILING',
   },
   HELPER_NOT_FOUND: {
     meaning: 'the helper could not be started',
     remedy:
       'Check that the helper setting names an executable file and that its interpreter is installed. No restart is needed',
+    origin: 'HELPER_FAILING',
   },
 } as const satisfies Table;
 
@@ -184,6 +192,7 @@ export const runFailures = {
   TOKEN_EXHAUSTED: {
     meaning: "the node's provisioning token has no use left",
     remedy: ['Give the node a new token, or approve it', approve],
+    origin: 'APPROVAL_REQUIRED',
   },
   KEY_MISMATCH: {
     meaning: 'the name is bound to another node key',
@@ -263,6 +272,7 @@ export const runFailures = {
       only('CLUSTER', 'Every member needs the file'),
       only('CONFIGURED', 'Until then, updates leave the node alone'),
     ],
+    origin: 'SECRET_MISSING',
     rollout: 'EXEMPT',
     isWithdrawn: true,
     endsWithEdit: true,
@@ -386,6 +396,7 @@ export const deferrals = {
   NO_REVISION: {
     meaning: 'no revision of the profiles is in use',
     remedy: 'Publish the profiles with "slipway apply"',
+    origin: 'NO_REVISION',
     deferredBy: 'SOURCE',
   },
   NODE_DEFERRED: {
@@ -397,6 +408,7 @@ export const deferrals = {
   SIGNER_UNAVAILABLE: {
     meaning: 'the certificate signer is unavailable',
     remedy: 'Fix the signer. No restart is needed',
+    origin: 'SIGNER_UNAVAILABLE',
     deferredBy: 'SIGNER',
   },
   AGENT_DOWNLOADING: {
@@ -407,6 +419,7 @@ export const deferrals = {
   STORE_UNAVAILABLE: {
     meaning: "the site's store is unavailable",
     remedy: 'Run "slipway status", which shows the fault',
+    origin: 'STORE_UNWRITABLE',
     deferredBy: 'ENROLMENT',
   },
   PROOF_OUTDATED: {
@@ -414,11 +427,17 @@ export const deferrals = {
     remedy: 'Wait for the next attempt',
     deferredBy: 'ENROLMENT',
   },
-  APPROVAL_REQUIRED: { meaning: "it needs an operator's approval", remedy: approve, deferredBy: 'ENROLMENT' },
+  APPROVAL_REQUIRED: {
+    meaning: "it needs an operator's approval",
+    remedy: approve,
+    origin: 'APPROVAL_REQUIRED',
+    deferredBy: 'ENROLMENT',
+  },
   ENROLMENT_CLOSED: {
     meaning: 'enrolment is closed',
     remedy:
       'The store was restored or failed over, and may have lost bindings. Follow the recovery steps in docs/guides/back-up-and-restore.md, which end with "slipway identity open"',
+    origin: 'ENROLMENT_CLOSED',
     deferredBy: 'ENROLMENT',
   },
   ISSUER_UNAVAILABLE: {

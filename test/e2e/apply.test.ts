@@ -138,9 +138,14 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   admin.write({ 'templates/motd': 'bad' });
   const failed = await admin.apply();
   expect(failed).toMatchObject({ code: 1, published: true, broken: [], undoRevision: third });
-  expect(failed.text).toContain(`slipway apply --revision ${third}\n`);
-  expect(await site.run('status')).toContain(`slipway apply --revision ${third}`);
-  expect(await site.run('why', 'n1.test')).toMatch(/publish\s+them\s+first/);
+  expect(failed.text).toContain(`slipway apply --revision ${third.slice(0, 8)}\n`);
+  expect(failed.text).toMatch(/n1.test failed: .* exited with code 1\n {2}bad\n/);
+  expect(failed.text).not.toMatch(/BEING_CHECKED|OUTDATED|confirmed/);
+  const status = await site.run('status');
+  expect(status).toContain(`slipway apply --revision ${third.slice(0, 8)}"`);
+  // One entry is for the edit, and the other for the refused node.
+  expect(status.match(/What to do/g)).toHaveLength(2);
+  expect(await site.run('why', 'n1.test')).toContain('Publish any edit with "slipway apply"');
   admin.write({ 'templates/motd': 'still bad' });
   const failedFix = await admin.apply();
   expect(failedFix).toMatchObject({ code: 1, published: true, undoRevision: third });

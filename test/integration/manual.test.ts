@@ -84,7 +84,10 @@ describe('the outcomes and errors reference', () => {
     const runs = metrics.find(({ name }) => name === 'slipway_provisioner_runs_total');
     const hosts = metrics.find(({ name }) => name === 'slipway_provisioner_hosts');
     expect(new Set(outcomes.namesUnder('Outcomes'))).toEqual(labelValues(runs, 'outcome'));
-    expect(new Set(outcomes.namesUnder('Failure reasons'))).toEqual(labelValues(runs, 'reason'));
+    const afterRun = ['CONFIRMATION_MISSED', 'ACTIVATION_FAILED', 'ROLLBACK_FAILED', 'NODE_GONE'];
+    expect(new Set(outcomes.namesUnder('Failure reasons'))).toEqual(
+      new Set([...labelValues(runs, 'reason'), ...afterRun]),
+    );
     expect(new Set(outcomes.namesUnder('Host states'))).toEqual(labelValues(hosts, 'state'));
   });
 

@@ -87,7 +87,7 @@ it('lists a node that is sighted during a pause, and follows it until it is prov
   discovery.send(eventMessage({ node: { ...wire, labels: { rack: 'r1' } } }));
   expect(await recordIn(app, 'WAITING')).toMatchObject({ address: wire.address, labels: { rack: 'r1' } });
   const { out } = await run(app, 'why', node.identity, '--verbose');
-  expect(out).toContain('has not been queued');
+  expect(out).toContain('provisioning to be resumed');
   expect(out).not.toContain('restarted');
 
   discovery.send(eventMessage({ type: NodeEventType.EXPIRED, node: wire }));

@@ -26,8 +26,9 @@ import { CommandError } from '../../command-error.js';
 import { type Connection, withProvisioner } from '../../connection/connect.js';
 import { extra, extraTimeoutMs } from '../../connection/extra.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import { needsOperator } from '../../presentation/describe/attention.js';
 import { jsonDocument } from '../../presentation/json/print.js';
-import { type Extra, listed, needingAttention } from '../../presentation/status/extras.js';
+import { type Extra, listed } from '../../presentation/status/extras.js';
 import { type StatusExtras, statusLines } from '../../presentation/status/lines.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
@@ -43,7 +44,7 @@ const namesPerProblem = 3;
 
 export function defineStatus(command: Command, terminal: Terminal): void {
   command
-    .option('-v, --verbose', 'also show the queue, the rates and every service')
+    .option('-v, --verbose', 'also show every finding, the queue, the rates and the services')
     .option('--json', 'print JSON');
   addConnectionOptions(command, 'provisioner').action((options: Options) =>
     withProvisioner(options, terminal, async (provisioner) => {
@@ -84,13 +85,15 @@ async function printDocument(
     ),
   ]);
   const { toDocument } = await import('../../presentation/json/document.js');
-  const allRollouts = listed(extras.rollouts);
+  const openRollouts = listed(extras.rollouts)?.rollouts.filter(
+    (each) => needsOperator(each) || each.catchUpUntil,
+  );
   const hooks = nonEmpty('webhooks', extras.webhooks, terminal);
   const nodes = nonEmpty("nodes' problems", problems, terminal);
   const health = nonEmpty("nodes' findings", extras.health, terminal);
   const rollouts = nonEmpty(
     'rollouts',
-    allRollouts ? needingAttention(allRollouts) : extras.rollouts,
+    openRollouts ? { rollouts: openRollouts } : extras.rollouts,
     terminal,
   );
   terminal.out(

@@ -61,9 +61,11 @@ export function summaryOf({ findings: [first], profile, revision = '', lastRunAt
   return lastRunAt === undefined ? 'reports that it is configured' : 'was configured by the helper';
 }
 
-/** Returns the cause and its details on one line. It continues a sentence after the node's name. */
-export function causeOf({ cause, details }: Finding): string {
-  return printable(cause) + (details === '' ? '' : ` (${summariseLines(details)})`);
+/** Returns a sentence about a node's finding, with its details on the same line. */
+export function describeFinding(identity: string, { cause, details }: Finding): string {
+  return sentence(
+    printable(`${identity} ${cause}`) + (details === '' ? '' : ` (${summariseLines(details)})`),
+  );
 }
 
 /** Lists the findings with their codes. Leaves out the details and the advice that an earlier one has too. */

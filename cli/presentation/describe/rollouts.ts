@@ -8,8 +8,10 @@ import {
   RolloutState,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { counted } from '../../../shared/text.js';
 import { enumName } from '../text/enum-name.js';
-import { sentence } from '../text/sentence.js';
+import { joinLines } from '../text/multiline.js';
+import { capitalise, sentence } from '../text/sentence.js';
 
 /** By command. `done` completes "N nodes were ...". */
 export const operations = {
@@ -54,4 +56,23 @@ export function totalsOf(rollout: Rollout): string {
 /** Returns a sentence about what the rollout waits for, or an empty string. */
 export function describeWaiting({ waitingFor }: Rollout): string {
   return waitingFor === undefined ? '' : sentence(`It waits for ${printable(waitingFor)}`);
+}
+
+export function rolloutTitle(rollout: Rollout): string {
+  return `${capitalise(operationOf(rollout))} of ${counted(rollout.nodes, 'node')}`;
+}
+
+/** Returns a sentence, or an empty string. The provisioner's own messages name CLI flags and commands. */
+export function stopCause({ stopReason, stopMessage, maxFailures }: Rollout): string {
+  if (stopReason === 'MAX_FAILURES') return `It reached its limit of ${counted(maxFailures, 'failure')}.`;
+  if (stopReason === 'PROFILES_CHANGED')
+    return 'An edit has changed what the remaining nodes would receive, or cluster members have different profiles.';
+  if (stopReason === 'SITE_UNAVAILABLE')
+    return sentence(`The site could not prepare an update: ${joinLines(stopMessage)}`);
+  return stopMessage && sentence(capitalise(joinLines(stopMessage)));
+}
+
+/** Returns true if an operator has caused the stop. */
+export function isDeliberateStop({ stopReason }: Rollout): boolean {
+  return ['OPERATOR', 'PROFILES_CHANGED', 'PAUSED', 'CANCELLED', 'RESTORED'].includes(stopReason);
 }

@@ -175,7 +175,7 @@ function cellsOf(record: NodeRecord, view: View): Record<string, StyledText> {
     EXPIRES: expiryCell(record, view),
     UPDATED: update?.state === UpdateState.CONFIRMED ? age(update.since) : '',
     SEEN: age(lastSeenAt),
-    PROFILE: profile ? printable(`${profile}@${shortRevision(revision)}`) : '',
+    PROFILE: profile ? printable(revision ? `${profile}@${shortRevision(revision)}` : profile) : '',
     ADDRESS: printable(displayAddress(record.address)),
     VERSION: printable(record.version),
     MESSAGE: { text: messages.filter(Boolean).join('; '), style: 'quiet' },

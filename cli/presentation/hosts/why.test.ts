@@ -52,7 +52,7 @@ test('adds a further finding only if it is an independent problem', () => {
   const findings = [
     failed,
     { severity: 'WARNING', cause: 'has a clone\u001b', advice: 'Switch it off' },
-    { severity: 'WARNING', cause: 'is outdated', advice: failed.advice },
+    { severity: 'WARNING', cause: 'is outdated', advice: failed.advice, secondary: true },
     { severity: 'INFO', cause: 'is being checked', advice: 'Wait' },
   ];
   const text = why({ record: { findings } });
@@ -62,7 +62,7 @@ test('adds a further finding only if it is an independent problem', () => {
 
 test.each([
   ['waits for provisioning to be resumed', [backoff, { cause: WaitCause.PAUSED }]],
-  ['waits for the node to report', [{ cause: WaitCause.SIGHTING }]],
+  ["follows the node's next report", [{ cause: WaitCause.SIGHTING }]],
   ['is now, at 12:00:00', [{ ...backoff, until: fromNoon(-5) }]],
   ['is in 5 s, at 12:00:05, at the earliest', [{ cause: WaitCause.HOLD, until: fromNoon(5) }]],
 ])('says that the next attempt %s', (expected, waits) => {

@@ -1,6 +1,5 @@
 // Explains a node in plain words, for `slipway why` and the top of the dashboard's node page.
 
-import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type GetHostResponse, WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../../shared/telemetry/printable.js';
@@ -64,7 +63,9 @@ export function explainNode(response: GetHostResponse, view: View): Explanation 
   const { record } = response;
   const health = record && healthOf(record);
   if (record === undefined || health === undefined) return undefined;
-  const shown = record.findings.filter(isIndependent);
+  const shown = record.findings.filter(
+    ({ severity, secondary }, index) => index === 0 || (severity !== 'INFO' && !secondary),
+  );
   const [first, ...others] = shown;
   return {
     verdict: { text: `${printable(record.identity)} is ${health}.`, style: healthStyles[health] ?? 'title' },
@@ -78,17 +79,12 @@ export function explainNode(response: GetHostResponse, view: View): Explanation 
   };
 }
 
-/** A finding that only follows from a more urgent one has the same advice. */
-function isIndependent({ severity, advice }: Finding, index: number, all: readonly Finding[]): boolean {
-  if (index === 0) return true;
-  return severity !== 'INFO' && all.slice(0, index).every((earlier) => earlier.advice !== advice);
-}
-
 function nextAttempt({ record, waits }: GetHostResponse, view: View): string {
   const [first] = waits;
   if (record?.state === NodeState.RUNNING && first?.details) return sentence(printable(first.details));
   if (record === undefined || !statesBeforeAttempt.includes(record.state)) return '';
   const blocker = waits.find(({ cause }) => !delays.includes(cause) && cause !== WaitCause.CONFIRMATION);
+  if (blocker?.cause === WaitCause.SIGHTING) return "The next attempt follows the node's next report.";
   if (blocker !== undefined) return `The next attempt waits for ${describeWaitCause(blocker.cause)}.`;
   const delay = waits.find(({ cause }) => delays.includes(cause));
   if (delay?.until === undefined) return '';

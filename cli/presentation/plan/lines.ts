@@ -10,9 +10,8 @@ import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
-import { adviceLine } from '../describe/findings.js';
+import { adviceLine, describeFinding } from '../describe/findings.js';
 import { editedPaths } from '../describe/installation.js';
-import { firstCause } from '../status/extras.js';
 import { joinLines, printableLines } from '../text/multiline.js';
 import { colourise, type Style } from '../text/style.js';
 import type { View } from '../text/view.js';
@@ -94,7 +93,7 @@ export function changeLines(plan: PlanNodesResponse, isFull: boolean, view: View
       { text: `${count(identities.length, 'node')} with ${printable(first.code)}:`, style: 'bad' },
       view,
     ),
-    ...[firstCause({ first, identities }), adviceLine(first.advice)].flatMap((line) =>
+    ...[describeFinding(identities[0] ?? '', first), adviceLine(first.advice)].flatMap((line) =>
       indented(line, 2, view.columns),
     ),
     ...indented(

@@ -1,33 +1,27 @@
-// Formats the lines of `slipway status` for the site's problems, the profiles, the helper, discovery, the event log and credentials.
+// Formats the lines of `slipway status` for the provisioner's components and dependencies.
 
-import type { SiteProblem } from '../../../shared/gen/slipway/provisioner/v1/problems.js';
 import type {
   BreakerStatus,
   CredentialStatus,
   DiscoveryStatus,
+  GetStatusResponse,
   LogStatus,
   ProfilesStatus,
+  QueueStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import {
+  type ListWebhooksResponse,
+  WebhookState,
+} from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { noRevisionMessage } from '../../../shared/grpc/obstacle.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
+import { enumName } from '../text/enum-name.js';
 import { summariseLines } from '../text/multiline.js';
 import type { StyledText } from '../text/style.js';
 import { formatSince, formatTime, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
-
-/** Describes a problem without its remedy. */
-export function problemText({ message, members }: SiteProblem): string {
-  return (
-    summariseLines(message) + (members.length > 0 ? ` (reported by ${printable(members.join(', '))})` : '')
-  );
-}
-
-export function siteProblemLine(problem: SiteProblem): StyledText {
-  const { severity, advice } = problem;
-  const text = `${printable(severity.toLowerCase())}: ${problemText(problem)}. ${printable(advice).replaceAll('`', '"')}`;
-  return { text, style: severity === 'WARNING' ? 'busy' : 'bad' };
-}
 
 export function profilesLines(status: ProfilesStatus | undefined, view: View): StyledText[] {
   if (status === undefined) return [];
@@ -36,7 +30,7 @@ export function profilesLines(status: ProfilesStatus | undefined, view: View): S
     return [{ text: printable(noRevisionMessage(publication.whyNone)), style: 'bad' }];
   const by = publication ? ` published by ${printable(publication.publishedBy)}` : '';
   const counts = `${count(profiles, 'profile')}, ${count(dataRows, 'data row')}`;
-  const inUse = `${counts}; revision ${printable(revision)}${by}, in use ${formatSince(loadedAt, view)}`;
+  const inUse = `${counts}; revision ${printable(shortRevision(revision))}${by}, in use ${formatSince(loadedAt, view)}`;
   if (problem === '') return [inUse];
   return [inUse, { text: `the changed files are invalid and are not in use${colon(problem)}`, style: 'bad' }];
 }
@@ -100,6 +94,33 @@ export function credentialLine(credential: CredentialStatus, view: View): Styled
   const verb = left < 0 ? 'expired' : 'expires';
   const style = left < 0 ? 'bad' : left < expiryWarningMs ? 'busy' : undefined;
   return { text: `${printable(name)}: ${verb} ${formatTime(expiresAt, view)}`, style };
+}
+
+export function nodeKeysLine({ nodeKeys, profiles }: GetStatusResponse): StyledText {
+  if (!nodeKeys?.enrolmentClosed) return printable(nodeKeys?.mode ?? '');
+  const apply = profiles?.publication?.isRestored ? '"slipway apply" and ' : '';
+  const text = `enrolment is closed after a restore or a failover; check the bindings, then run ${apply}"slipway identity open"`;
+  return { text, style: 'bad' };
+}
+
+export function queueLine(queue: QueueStatus | undefined): StyledText {
+  if (queue === undefined) return '';
+  const { entries, limit, oldest, dropped } = queue;
+  const waits = oldest === undefined ? '' : `, the oldest has waited ${formatWireDuration(oldest)}`;
+  const lost = dropped === 0n ? '' : `; ${count(dropped, 'sighting')} dropped`;
+  const text = `${count(entries, 'host')} of at most ${limit}${waits}${lost}`;
+  return { text, style: entries >= limit ? 'bad' : undefined };
+}
+
+/** Returns a line for each failing webhook, and one for all the others. */
+export function webhookLines(response: ListWebhooksResponse | undefined): StyledText[] {
+  const { webhooks = [] } = response ?? {};
+  const failing = webhooks.filter(({ state }) => state !== WebhookState.OK);
+  const lines = failing.map(({ name, state, lagEvents, lastError }): StyledText => {
+    const summary = `${printable(name)}: ${enumName(WebhookState, state).toLowerCase()}, ${count(lagEvents, 'event')} behind`;
+    return { text: lastError === '' ? summary : `${summary}; last error${colon(lastError)}`, style: 'bad' };
+  });
+  return failing.length === webhooks.length ? lines : [...lines, `${webhooks.length - failing.length} ok`];
 }
 
 /** Credentials that expire within this time are highlighted. */

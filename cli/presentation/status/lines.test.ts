@@ -90,21 +90,17 @@ describe('slipway status for a provisioner', () => {
   });
 
   const cases: readonly (readonly [string, NonNullable<Parameters<typeof lines>[0]>, RegExp])[] = [
-    ['is not ready', { ready: false, notReadyBecause: 'no discovery' }, /ready +no: no discovery/],
+    ['is not ready', { ready: false, notReadyBecause: 'no discovery' }, /is not ready\.\n {2}no discovery/],
     [
       'is paused',
       { pause: { paused: true, byOperator: true, since: fromNoon(-90), by: 'eve', message: 'switch' } },
-      /paused +yes, for 1 min 30 s, since 11:58:30; paused by eve: switch/,
+      /is paused\.\n {2}Paused by eve for 1 min 30 s, since 11:58:30: switch/,
     ],
-    [
-      'is not the leader',
-      { pause: { paused: true, notLeader: true } },
-      /paused +yes, another provisioner is the leader/,
-    ],
+    ['is not the leader', { pause: { paused: true, notLeader: true } }, /is paused\./],
     [
       'drops sightings',
       { queue: { entries: 5, limit: 5, dropped: 7n } },
-      /queue +5 hosts of at most 5; 7 sightings dropped/,
+      /queue is full\.\n {2}5 hosts of at most 5; 7 sightings dropped/,
     ],
     [
       'has a helper that fails',
@@ -119,27 +115,27 @@ describe('slipway status for a provisioner', () => {
           message: 'exit code 3',
         },
       },
-      /helper +failing: runs suspended for 30 s, since 11:59:30, after 20 failures in a row; next probe in 12 s, at 12:00:12; last error: HELPER_EXIT: exit code 3/,
+      /every node\.\n {2}failing: runs suspended for 30 s, since 11:59:30, after 20 failures in a row; next probe in 12 s, at 12:00:12; last error: HELPER_EXIT: exit code 3/,
     ],
     [
       'is disconnected from discovery',
       { discoveries: [{ address: 'd:1', connected: false, since: fromNoon(-5), lastError: 'refused' }] },
-      /discovery +d:1: disconnected for 5 s, since 11:59:55: refused/,
+      /is unreachable\.\n {2}d:1: disconnected for 5 s, since 11:59:55: refused/,
     ],
     [
       'cannot write its log',
       { log: { logId: 'l', failing: true, error: 'ENOSPC', lost: 2n } },
-      /events +cannot be written: ENOSPC\n +2 events could not be written and are lost/,
+      /not being stored\.\n {2}cannot be written: ENOSPC\.\n +2 events could not be written and are lost/,
     ],
     [
       'cannot sign',
       { credentials: [{ name: 'jwt_signing_key', usable: false, message: 'ENOENT' }] },
-      /keys +jwt_signing_key: unusable, so runs are blocked: ENOENT/,
+      /is unusable\.\n {2}jwt_signing_key: unusable, so runs are blocked: ENOENT/,
     ],
     [
       'has a key that has expired',
       { credentials: [{ name: 'tls.cert', usable: true, expiresAt: fromNoon(-60) }] },
-      /keys +tls\.cert: expired 1 min ago, at 11:59:00/,
+      /\n {2}tls\.cert: expired 1 min ago, at 11:59:00/,
     ],
   ];
 
@@ -154,7 +150,7 @@ describe('slipway status for a provisioner', () => {
 });
 
 test('shows each finding with its cause and advice, a missing member, and a failed rollout', () => {
-  const first = { cause: 'had an update fail', details: 'exit 1\n\u001b[2J' };
+  const first = { cause: 'had an update fail', origin: 'r1', details: 'exit 1\n\u001b[2J' };
   const health = GetFleetHealthResponse.create({
     nodes: { total: 10, failing: 9, inactive: 1 },
     findings: [
@@ -175,6 +171,8 @@ test('shows each finding with its cause and advice, a missing member, and a fail
     id: 'r1',
     operation: RolloutOperation.UPDATE,
     state: RolloutState.STOPPED,
+    nodes: 1,
+    advice: 'Fix or revert the profile, or repair the failed nodes and update them',
     failed: 1,
     servesFailedProfile: true,
   });
@@ -184,15 +182,19 @@ test('shows each finding with its cause and advice, a missing member, and a fail
   );
   expect(text).toMatchInlineSnapshot(`
     "Site lab needs attention.
+
+    Update of 1 node has failed: 0 updated, 1 failed.
+      New machines still receive the failed profile.
+      9 nodes failed an update: a and 8 more.
+      a had an update fail.
+        exit 1
+        \\u{1b}[2J
+      What to do: Fix or revert the profile, or repair the failed nodes and
+      update them.
+
     nodes        10 nodes: 9 failing, 1 inactive
                  incomplete: b is down
-    attention    9 nodes failed an update (UPDATE_FAILED): a and 8 more
-                   a had an update fail (exit 1 | \\u{1b}[2J).
-                   What to do: Fix the hook of the node, and then update the
-                   node again.
-    notes        1 node retired (RETIRED): z
-    rollouts     update r1 stopped: 0 updated, 1 failed
-                   New machines still receive the failed profile.
+    notes        1 node retired: z
     provisioner  version 1.2.3, up for 2 h
     For more, run: slipway status --verbose"
   `);
@@ -215,7 +217,9 @@ test("shows the provisioner's advice for a stopped rollout, and what a rollout w
 
 test('does not call a site well if the provisioner is too old to diagnose its nodes', () => {
   const text = statusLines(GetStatusResponse.create(healthy), plainView, { health: undefined }).join('\n');
-  expect(text).toMatch(/^Site lab needs attention.\nnodes +unknown: the provisioner is too old/);
+  expect(text).toMatch(
+    /^Site lab needs attention.\nnodes +unknown\n +incomplete: the provisioner is too old/,
+  );
 });
 
 test('names the machines that wait for approval, but is well if one only claims a bound name', () => {
@@ -227,4 +231,13 @@ test('names the machines that wait for approval, but is well if one only claims 
   };
   expect(textFor('')).toMatch(/^Site lab needs attention.*1 machine waiting for approval: db-2/s);
   expect(textFor('SHA256:abc')).toMatch(/^Site lab is well/);
+});
+
+test('does not call a site well while the provisioner has nodes to check', () => {
+  const text = statusLines(GetStatusResponse.create(healthy), plainView, {
+    health: { ...well, unassessed: 7 },
+  }).join('\n');
+  expect(text).toMatch(
+    /^Site lab is checking its nodes\..*incomplete: the provisioner has yet to check 7 nodes/s,
+  );
 });

@@ -4,53 +4,45 @@ import type {
   GetFleetHealthResponse,
   GetFleetTotalsResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import {
   type GetStatusResponse,
   type HostCounts,
   type OutcomeCount,
   type PauseStatus,
-  type QueueStatus,
   type Rates,
   WorkerStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import type { ListRolloutsResponse } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
+import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
+import { assessmentNotes } from '../describe/assessment.js';
+import { needsOperator } from '../describe/attention.js';
+import { adviceLine, healthCounts } from '../describe/findings.js';
 import { outcomeName } from '../describe/outcomes.js';
+import { describeWaiting, operationOf, stateOf, totalsOf } from '../describe/rollouts.js';
 import { totalsLine } from '../fleet/lines.js';
 import { refusalSummaryLines } from '../fleet/refusals.js';
 import { type Field, formatFields } from '../text/fields.js';
 import { colourise, type StyledText } from '../text/style.js';
-import { formatDistance, formatSince, formatWireDuration } from '../text/time.js';
+import { formatDistance, formatSince, formatTime } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { nonBreakingSpace } from '../text/wrap.js';
+import { indented, nonBreakingSpace } from '../text/wrap.js';
+import { attentionOf, describeGroup, gapsOf, type Lists } from './attention.js';
 import { clusterLines } from './cluster.js';
 import {
   breakerLine,
   credentialLine,
   discoveryLines,
   logLines,
+  nodeKeysLine,
   profilesLines,
-  siteProblemLine,
+  queueLine,
+  webhookLines,
 } from './dependencies.js';
-import {
-  type Extra,
-  expiryLine,
-  findingLines,
-  healthLines,
-  listed,
-  pendingLine,
-  rolloutLines,
-  webhookStatusLines,
-} from './extras.js';
+import { type Extra, listed } from './extras.js';
+import { type Entry, isHighlighted } from './services.js';
 
-export interface StatusExtras {
-  readonly webhooks?: Extra<ListWebhooksResponse>;
-  readonly health?: Extra<GetFleetHealthResponse>;
-  readonly pending?: Extra<ListPendingMachinesResponse>;
-  readonly rollouts?: Extra<ListRolloutsResponse>;
+export interface StatusExtras extends Lists {
   /** Shown only with `verbose`. */
   readonly totals?: Extra<GetFleetTotalsResponse>;
 }
@@ -62,54 +54,67 @@ export function statusLines(
   extras: StatusExtras = {},
   verbose = false,
 ): string[] {
-  const overview = overviewFields(status, view, extras);
-  const components = componentFields(status, view, extras);
-  const faults = components.map(([name, lines]): Field => [name, [lines].flat().filter(isAlarming)]);
-  const isWell = ![...overview, ...faults].some(([, lines]) => [lines].flat().some(isAlarming));
-  // Anyone can be refused, so a refusal does not change the verdict.
-  const refusals: Field = ['refused', refusalSummaryLines(status.refusals, view)];
-  const rest = verbose ? [...components, ...activityFields(status, view, extras)] : faults;
-  const verdict = `Site ${printable(status.site)} ${isWell ? 'is well' : 'needs attention'}.`;
+  const { entries, notes } = attentionOf(status, extras, view);
+  const health = listed(extras.health);
+  // Discovery can be slow to list the waiting machines, which must not change the verdict.
+  const gaps = gapsOf({ ...extras, pending: undefined });
+  const nextExpiry = formatTime(health?.nextExpiryAt, view);
+  const fields: Field[] = [
+    ['nodes', [nodesLine(health), ...gaps.map((gap) => `incomplete: ${gap}`), ...assessmentNotes(health)]],
+    ['notes', notes.map((group) => describeGroup(group))],
+    ['rollouts', (listed(extras.rollouts)?.rollouts ?? []).flatMap(rolloutLines)],
+    ['credentials', nextExpiry && `the next expiry of a node's credential is ${nextExpiry}`],
+    ['profiles', profilesLines(status.profiles, view).filter((line) => verbose || !isHighlighted(line))],
+    // Anyone can be refused, so a refusal does not change the verdict.
+    ['refused', refusalSummaryLines(status.refusals, view)],
+    ['provisioner', provisionerLine(status, view, verbose)],
+    ...(verbose ? [...componentFields(status, view, extras), ...activityFields(status, view, extras)] : []),
+  ];
+  const hint: StyledText = { text: 'For more, run: slipway status --verbose', style: 'quiet' };
   return [
-    colourise({ text: verdict, style: isWell ? 'good' : 'bad' }, view),
-    ...formatFields(
-      [...overview, refusals, ['provisioner', provisionerLine(status, view, verbose)], ...rest],
-      view,
-    ),
-    ...(verbose
-      ? []
-      : [colourise({ text: 'For more, run: slipway status --verbose', style: 'quiet' }, view)]),
+    colourise(verdictOf(status, entries.length + gaps.length > 0, health), view),
+    ...entries.flatMap((entry) => ['', ...entryLines(entry, view)]),
+    ...(entries.length > 0 ? [''] : []),
+    ...formatFields(fields, view),
+    ...(verbose ? [] : [colourise(hint, view)]),
   ];
 }
 
-function isAlarming(line: StyledText): boolean {
-  return typeof line !== 'string' && (line.style === 'bad' || line.style === 'busy');
+function verdictOf(
+  { site }: GetStatusResponse,
+  needsAttention: boolean,
+  health: GetFleetHealthResponse | undefined,
+): StyledText {
+  const subject = `Site ${printable(site)}`;
+  if (needsAttention) return { text: `${subject} needs attention.`, style: 'bad' };
+  if (health?.unassessed) return { text: `${subject} is checking its nodes.`, style: 'busy' };
+  return { text: `${subject} is well.`, style: 'good' };
 }
 
-function overviewFields(
-  status: GetStatusResponse,
-  view: View,
-  { health, pending, rollouts }: StatusExtras,
-): Field[] {
-  const groups = listed(health)?.findings ?? [];
-  // These problems duplicate the findings and the rollouts, which are more detailed and appear sooner.
-  const repeated = [listed(health) && 'NODE_CREDENTIALS', listed(rollouts) && 'ROLLOUT_UNRESOLVED'];
-  const problems = (status.siteProblems?.problems ?? []).filter(({ kind }) => !repeated.includes(kind));
+function entryLines({ isSevere, title, details, output = [], advice }: Entry, view: View): string[] {
+  const style = isSevere ? 'bad' : 'busy';
+  const nextStep = advice === '' ? [] : [adviceLine(advice.replaceAll('`', '"'))];
   return [
-    ['nodes', healthLines(health)],
-    [
-      'attention',
-      [
-        ...problems.map(siteProblemLine),
-        ...groups.filter(({ severity }) => severity !== 'INFO').flatMap(findingLines),
-        pendingLine(pending),
-      ],
-    ],
-    ['notes', groups.filter(({ severity }) => severity === 'INFO').flatMap(findingLines)],
-    ['rollouts', rolloutLines(rollouts)],
-    ['credentials', expiryLine(health, view)],
-    ['profiles', profilesLines(status.profiles, view)],
+    ...indented(title, 0, view.columns).map((text) => colourise({ text, style }, view)),
+    ...details.flatMap((line) => indented(line, 2, view.columns)),
+    ...output.flatMap((line) => indented(line, 4, view.columns)),
+    ...nextStep.flatMap((line) => indented(line, 2, view.columns)),
   ];
+}
+
+function nodesLine(health: GetFleetHealthResponse | undefined): string {
+  if (health?.nodes === undefined) return 'unknown';
+  const { nodes } = health;
+  if (nodes.total === 0) return 'none yet';
+  return `${count(nodes.total, 'node')}: ${healthCounts(nodes, { colour: false })}`;
+}
+
+/** Describes a rollout that runs or waits. One that needs an operator has an entry instead. */
+function rolloutLines(rollout: Rollout): string[] {
+  const { id, waitingFor, endedAt } = rollout;
+  const summary = printable(`${operationOf(rollout)} ${id} ${stateOf(rollout)}: ${totalsOf(rollout)}`);
+  if (waitingFor !== undefined) return [summary, `  ${describeWaiting(rollout)}`];
+  return endedAt === undefined && !needsOperator(rollout) ? [summary] : [];
 }
 
 function provisionerLine(status: GetStatusResponse, view: View, verbose: boolean): string {
@@ -123,9 +128,10 @@ function provisionerLine(status: GetStatusResponse, view: View, verbose: boolean
   return parts.filter(Boolean).join(', ');
 }
 
-/** Without `verbose`, only the alarming lines of these fields are shown. */
 function componentFields(status: GetStatusResponse, view: View, extras: StatusExtras): Field[] {
+  const findings = listed(extras.health)?.findings ?? [];
   return [
+    ['findings', findings.map((group) => describeGroup(group, ` (${group.code})`))],
     ['ready', readyLine(status)],
     ['cluster', clusterLines(status.cluster)],
     ['paused', pauseLine(status.pause, view)],
@@ -134,7 +140,7 @@ function componentFields(status: GetStatusResponse, view: View, extras: StatusEx
     ['helper', status.profiles?.hasHelper === false ? 'none' : breakerLine(status.breaker, view)],
     ['discovery', status.discoveries.flatMap((each) => discoveryLines(each, view))],
     ['events', logLines(status.log)],
-    ['webhooks', webhookStatusLines(extras.webhooks)],
+    ['webhooks', webhookLines(listed(extras.webhooks))],
     ['keys', status.credentials.map((each) => credentialLine(each, view))],
   ];
 }
@@ -157,13 +163,6 @@ function readyLine({ ready, notReadyBecause }: GetStatusResponse): StyledText {
   return { text: `no: ${printable(notReadyBecause)}`, style: 'bad' };
 }
 
-function nodeKeysLine({ nodeKeys, profiles }: GetStatusResponse): StyledText {
-  if (!nodeKeys?.enrolmentClosed) return printable(nodeKeys?.mode ?? '');
-  const apply = profiles?.publication?.isRestored ? '"slipway apply" and ' : '';
-  const text = `enrolment is closed after a restore or a failover; check the bindings, then run ${apply}"slipway identity open"`;
-  return { text, style: 'bad' };
-}
-
 /** Shows whether provisioning is paused, since when, by whom and why. */
 export function pauseLine(pause: PauseStatus | undefined, view: View): StyledText {
   if (pause?.paused !== true) return 'no';
@@ -175,15 +174,6 @@ export function pauseLine(pause: PauseStatus | undefined, view: View): StyledTex
   ];
   const time = formatSince(pause.since, view);
   return { text: `yes, ${[time, ...reasons].filter((part) => part !== '').join('; ')}`, style: 'busy' };
-}
-
-function queueLine(queue: QueueStatus | undefined): StyledText {
-  if (queue === undefined) return '';
-  const { entries, limit, oldest, dropped } = queue;
-  const waits = oldest === undefined ? '' : `, the oldest has waited ${formatWireDuration(oldest)}`;
-  const lost = dropped === 0n ? '' : `; ${count(dropped, 'sighting')} dropped`;
-  const text = `${count(entries, 'host')} of at most ${limit}${waits}${lost}`;
-  return { text, style: entries >= limit ? 'bad' : undefined };
 }
 
 function workersLine(workers: WorkerStatus | undefined): StyledText {

@@ -3,9 +3,9 @@
 import { counted } from '../../../shared/text.js';
 import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
 import { CommandError, exitCodes } from '../../command-error.js';
+import { capitalise } from '../../presentation/text/sentence.js';
 import { type ActionRequest, type Machine, maxNamedNodes, type Notice } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
-import { capitalise } from '../views/tones.js';
 import { HttpError } from './http.js';
 
 /** The requests carry the keys that were shown, so that a machine that appears meanwhile is not approved. */

@@ -10,14 +10,13 @@ import { extra } from '../../connection/extra.js';
 import { checkFilter } from '../../connection/names.js';
 import { checked } from '../../connection/records.js';
 import { assessmentNotes } from '../../presentation/describe/assessment.js';
-import { sentence } from '../../presentation/text/sentence.js';
+import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import type { View } from '../../presentation/text/view.js';
 import type { Identities, NodeDetails, NodePage } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { bindingRow, pendingRow } from '../views/identities.js';
 import { nodeDetails } from '../views/node.js';
 import { nodeRow } from '../views/nodes.js';
-import { capitalise } from '../views/tones.js';
 import { fillPage } from './fill-page.js';
 import { nodeFilter, nodeOrder, searchGlob } from './query-parameters.js';
 

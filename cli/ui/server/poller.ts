@@ -6,9 +6,9 @@ import { type Event, EventFilter } from '../../../shared/gen/slipway/provisioner
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { CommandError } from '../../command-error.js';
 import { extra, extraTimeoutMs } from '../../connection/extra.js';
+import type { Lists } from '../../presentation/status/attention.js';
 import { chartPeriodMs } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
-import type { Lists } from '../views/attention.js';
 import { History } from '../views/history.js';
 import type { Snapshot } from '../views/overview.js';
 import { chartEventTypes, pastSamples } from '../views/past-samples.js';

@@ -9,10 +9,9 @@ import { CommandError } from '../../command-error.js';
 import { factsOf, noDeliveryNote, noFactsNote } from '../../presentation/hosts/delivery.js';
 import type { Extra } from '../../presentation/status/extras.js';
 import type { Field } from '../../presentation/text/fields.js';
-import { sentence } from '../../presentation/text/sentence.js';
+import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import { formatWireDuration } from '../../presentation/text/time.js';
 import type { NodeDetails } from '../protocol.js';
-import { capitalise } from './tones.js';
 
 type Details = Pick<NodeDetails, 'paths' | 'reported' | 'deliveryNote'> & { readonly credentials: Field[] };
 

@@ -8,17 +8,19 @@ import {
   OperatorAction,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { isOperatorAction } from '../../connection/audit.js';
 import { updateResult } from '../../presentation/describe/installation.js';
 import { describeEvent } from '../../presentation/events/details.js';
 import { describeGap, eventStyle } from '../../presentation/events/line.js';
 import { enumName, enumNames } from '../../presentation/text/enum-name.js';
+import { capitalise } from '../../presentation/text/sentence.js';
 import { formatClock, formatWireDuration } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { EventRow } from '../protocol.js';
 import { runResult } from './nodes.js';
-import { capitalise, labelOf, toned } from './tones.js';
+import { labelOf, toned } from './tones.js';
 
 /** The name and the label of each type. */
 export const eventTypes: readonly (readonly [string, string])[] = enumNames(EventType)
@@ -100,7 +102,9 @@ function detailsOf(event: Event, view: View): string {
   if (details?.$case === 'updateConfirmed') {
     const { renewal, profile, revision } = details.value;
     if (renewal) return 'the node has new credentials';
-    return printable(profile ? `profile ${profile}, revision ${revision}` : "the helper's configuration");
+    return printable(
+      profile ? `profile ${profile}, revision ${shortRevision(revision)}` : "the helper's configuration",
+    );
   }
   return describeEvent(event, view);
 }

@@ -12,10 +12,11 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { noProfile } from '../../options/node-filter.js';
 import { healthNames, healthOf } from '../../presentation/describe/findings.js';
+import { capitalise } from '../../presentation/text/sentence.js';
 import { formatTime } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { FleetHealth, HealthCounts, HealthName } from '../protocol.js';
-import { capitalise, labelOf } from './tones.js';
+import { labelOf } from './tones.js';
 
 const dayMs = 86_400_000;
 

@@ -10,11 +10,11 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { bindingNote } from '../../presentation/fleet/identities.js';
 import { enumName } from '../../presentation/text/enum-name.js';
 import type { Field } from '../../presentation/text/fields.js';
-import { sentence } from '../../presentation/text/sentence.js';
+import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import { formatTime } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { BindingRow, PendingRow, Tone } from '../protocol.js';
-import { ago, capitalise, labelOf } from './tones.js';
+import { ago, labelOf } from './tones.js';
 
 const tones: Readonly<Partial<Record<BindingState, Tone>>> = {
   [BindingState.BOUND]: 'good',

@@ -4,14 +4,15 @@ import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisio
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { displayAddress, isCallHome } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { causeOf, healthOf, summaryOf } from '../../presentation/describe/findings.js';
+import { healthOf, summaryOf } from '../../presentation/describe/findings.js';
 import { describeRunMessage, describeRunResult } from '../../presentation/describe/outcomes.js';
 import { enumName } from '../../presentation/text/enum-name.js';
+import { capitalise } from '../../presentation/text/sentence.js';
 import { formatRoughSpan } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { NodeRow, StateName, TonedText } from '../protocol.js';
 import { healthNameOf } from './health.js';
-import { ago, capitalise, labelOf } from './tones.js';
+import { ago, labelOf } from './tones.js';
 
 export function nodeRow(record: NodeRecord, view: View): NodeRow {
   const { identity, state, stateSince, address, version, profile = '' } = record;
@@ -32,8 +33,7 @@ export function nodeRow(record: NodeRecord, view: View): NodeRow {
 }
 
 function detailOf(record: NodeRecord): string {
-  const { findings, lastOutcome, reason, message } = record;
-  if (findings[0] !== undefined) return capitalise(causeOf(findings[0]));
+  const { lastOutcome, reason, message } = record;
   if (healthOf(record) !== undefined) return capitalise(summaryOf(record));
   if (lastOutcome === Outcome.UNSPECIFIED && reason === '') return '';
   return runResult({ outcome: lastOutcome, reason, message });

@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest';
 import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  GetFleetHealthResponse,
+  GetFleetTotalsResponse,
+  NodeState,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { ListWebhooksResponse, WebhookState } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { fromNoon, plainView } from '../../../test/support/views.js';
 import { overviewOf } from './overview.js';
@@ -53,7 +58,7 @@ test.each<[string, Status, string[]]>([
     [],
   ],
   ['a pause', { pause: { paused: true, byOperator: true } }, ['Provisioning is paused.']],
-  ['an open breaker', { breaker: { open: true } }, ["The helper's circuit breaker is open."]],
+  ['an open breaker', { breaker: { open: true } }, ['The helper fails for every node.']],
   [
     'an expiring credential',
     { credentials: [{ usable: true, expiresAt: fromNoon(3600) }] },
@@ -64,14 +69,14 @@ test.each<[string, Status, string[]]>([
   ['a lost discovery', { ready: false, discoveries: [{ connected: false }] }, ['Discovery is unreachable.']],
   ['a failing event log', { log: { failing: true, lost: 3n } }, ['Events are not being stored.']],
   [
-    'the listed problems, without those that have a detailed item',
+    'the listed problems, each only once',
     {
       breaker: { open: true },
       siteProblems: {
         problems: [{ kind: 'HELPER_FAILING' }, { kind: 'ENROLMENT_CLOSED' }, { kind: 'FUTURE' }],
       },
     },
-    ["The helper's circuit breaker is open.", 'The site has a problem.'],
+    ['Enrolment is closed.', 'The site has a problem.', 'The helper fails for every node.'],
   ],
   ['another cause of not being ready', { ready: false }, ['The provisioner is not ready.']],
 ])('shows the banners for %s', (_, status, titles) => {
@@ -91,8 +96,7 @@ test("shows each cluster member's share and problem, and a banner for unowned pa
     { name: 'c', share: 0, state: { text: 'Down', tone: 'bad' }, problem: '' },
   ]);
   expect(shown.banners).toMatchObject([
-    { text: expect.stringContaining('64 partitions') },
-    { text: expect.stringMatching(/^b: .*no reply. c: down/), tone: 'warning' },
+    { text: expect.stringMatching(/^b: .*no reply.\nc: down.\n64 partitions/), tone: 'bad' },
   ]);
 });
 
@@ -109,4 +113,24 @@ test('has a banner for each failing webhook, which does not hide that the provis
     { title: 'The provisioner is not ready.' },
     { title: 'A webhook is failing.', text: 'cmdb: stalled, 3 events behind.', tone: 'bad' },
   ]);
+});
+
+test('links each item to its remedy, and says if the list is incomplete', () => {
+  const causes = [{ code: 'UPDATE_FAILED', severity: 'WARNING', count: 1 }];
+  const snapshot = {
+    status: GetStatusResponse.fromPartial({ ready: true, nodeKeys: { enrolmentClosed: true } }),
+    totals: GetFleetTotalsResponse.create(),
+    health: GetFleetHealthResponse.fromPartial({ causes, unassessed: 3, unavailable: ['b is down'] }),
+    rollouts: { rollouts: [Rollout.create({ id: 'r1', needsFollowUp: true })] },
+    refusals: undefined,
+    confirmedPerSecond: 0,
+    isGrowing: false,
+  };
+  const { attention, gaps } = overviewOf(snapshot, plainView);
+  expect(attention.map(({ link }) => link?.query ?? link?.page)).toEqual([
+    'identities',
+    { id: 'r1' },
+    { finding: 'UPDATE_FAILED' },
+  ]);
+  expect(gaps).toEqual(['Incomplete: b is down.', 'Incomplete: the provisioner has yet to check 3 nodes.']);
 });

@@ -4,34 +4,28 @@ import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery
 import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { reasonsNote, retired } from '../../presentation/describe/failures.js';
 import { describeReason } from '../../presentation/describe/reasons.js';
 import { problemOf } from '../../presentation/status/cluster.js';
-import { type Extra, listed } from '../../presentation/status/extras.js';
+import { listed } from '../../presentation/status/extras.js';
 import { enumName } from '../../presentation/text/enum-name.js';
-import { sentence } from '../../presentation/text/sentence.js';
+import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import { formatClock, formatSpan } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { Member, Overview, Progress } from '../protocol.js';
-import { attentionOf, type Lists } from './attention.js';
-import { bannersOf, webhookBanners } from './banners.js';
+import { attentionView, type Sources } from './attention.js';
 import { fleetHealth } from './health.js';
 import { stateNameOf } from './nodes.js';
 import { rolloutRow } from './rollouts.js';
 import { statusSummary } from './services.js';
-import { ago, capitalise, labelOf } from './tones.js';
+import { ago, labelOf } from './tones.js';
 
-export interface Snapshot extends Lists {
-  readonly status: GetStatusResponse;
+export interface Snapshot extends Sources {
   readonly totals: GetFleetTotalsResponse;
-  /** Set if `totals` are from an earlier poll. */
-  readonly totalsError?: string | undefined;
   /** Undefined if there are none. */
   readonly refusals: ListRefusalsResponse | undefined;
-  readonly webhooks?: Extra<ListWebhooksResponse>;
   readonly confirmedPerSecond: number;
   /** True if new nodes have appeared in the last few seconds. */
   readonly isGrowing: boolean;
@@ -53,11 +47,10 @@ export function overviewOf(snapshot: Snapshot, view: View, allowActions = true):
     site: printable(site),
     caller: { name: printable(caller?.name ?? ''), canOperate: isOperator && allowActions },
     hasNodeKeys: status.nodeKeys !== undefined,
-    attention: attentionOf(snapshot, view),
+    ...attentionView(snapshot, view),
     pendingMachines: listed(snapshot.pending)?.machines.length ?? 0,
     runningRollouts: (running ?? []).map((rollout) => rolloutRow(rollout, view)),
     paused: status.pause?.byOperator ?? false,
-    banners: [...bannersOf(status, snapshot.totalsError, view), ...webhookBanners(webhooks)],
     states: [...doneStates, ...activeStates, ...blockedStates].map(stateNameOf),
     progress: progressOf(snapshot, view),
     health: health === undefined ? null : fleetHealth(health, view),

@@ -1,10 +1,11 @@
 // Formats a finished plan.
 
 import { NodePlan } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
 import type { Plan } from '../../connection/plan.js';
-import { adviceLine } from '../../presentation/describe/findings.js';
+import { adviceLine, describeFinding } from '../../presentation/describe/findings.js';
 import { editedPaths } from '../../presentation/describe/installation.js';
 import {
   editNotes,
@@ -19,13 +20,12 @@ import {
   sectionOf,
   sections,
 } from '../../presentation/plan/groups.js';
-import { firstCause } from '../../presentation/status/extras.js';
 import { joinLines } from '../../presentation/text/multiline.js';
-import { sentence } from '../../presentation/text/sentence.js';
+import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import { formatClock } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { PlanGroup, PlanView, TonedText } from '../protocol.js';
-import { capitalise, labelOf, severityTone, toned } from './tones.js';
+import { labelOf, severityTone, toned } from './tones.js';
 
 const limits = { groups: 50, nodes: 30, paths: 100 };
 const tones: Readonly<Record<string, TonedText['tone']>> = { added: 'good', removed: 'bad', refused: 'bad' };
@@ -45,7 +45,7 @@ export function planView(id: string, reviewed: ReviewedPlan, at: Date, view: Vie
     nodes: plan.nodes.filter((node) => sectionOf(node) === result),
   }));
   const groups = results.map(({ label, nodes }) => ({ label, all: grouped(nodes.filter(isListed)) }));
-  const revision = plan.revision && ` against revision ${printable(plan.revision)}`;
+  const revision = plan.revision && ` against revision ${printable(shortRevision(plan.revision))}`;
   return {
     state: 'done',
     id,
@@ -91,7 +91,7 @@ function findingGroup({ first, identities }: PlanFinding): PlanGroup {
     profiles: [],
     paths: [],
     morePaths: 0,
-    messages: [firstCause({ identities, first }), adviceLine(first.advice)],
+    messages: [describeFinding(identities[0] ?? '', first), adviceLine(first.advice)],
   };
 }
 

@@ -6,22 +6,25 @@ import {
   RolloutResult,
   RolloutState,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
 import { failedProfile, failedProfileAdvice } from '../../presentation/describe/attention.js';
 import {
   describeWaiting,
-  operationOf,
+  isDeliberateStop,
   resultOf,
+  rolloutTitle,
   stateOf,
+  stopCause,
   totalsOf,
 } from '../../presentation/describe/rollouts.js';
-import { joinLines } from '../../presentation/text/multiline.js';
-import { sentence } from '../../presentation/text/sentence.js';
+import { joinLines, printableLines } from '../../presentation/text/multiline.js';
+import { capitalise } from '../../presentation/text/sentence.js';
 import { formatClock, formatTime } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { RolloutDetails, RolloutResultRow, RolloutRow, Tone } from '../protocol.js';
-import { ago, capitalise, factsOf } from './tones.js';
+import { ago, factsOf } from './tones.js';
 
 /** The results of a rollout that its page shows. */
 export interface ShownResults {
@@ -33,28 +36,11 @@ export interface ShownResults {
 
 const shownAbsent = 50;
 
-/** An operator caused these stops. */
-const deliberateStops = ['OPERATOR', 'PROFILES_CHANGED', 'PAUSED', 'CANCELLED', 'RESTORED'];
-
 const resultTones: Readonly<Partial<Record<RolloutResult, Tone>>> = {
   [RolloutResult.SUCCEEDED]: 'good',
   [RolloutResult.FAILED]: 'bad',
   [RolloutResult.UNFINISHED]: 'warning',
 };
-
-export function rolloutTitle(rollout: Rollout): string {
-  return `${capitalise(operationOf(rollout))} of ${counted(rollout.nodes, 'node')}`;
-}
-
-/** Returns a sentence, or an empty string. The provisioner's own messages name CLI flags and commands. */
-export function stopCause({ stopReason, stopMessage, maxFailures }: Rollout): string {
-  if (stopReason === 'MAX_FAILURES') return `It reached its limit of ${counted(maxFailures, 'failure')}.`;
-  if (stopReason === 'PROFILES_CHANGED')
-    return 'An edit has changed what the remaining nodes would receive, or cluster members have different profiles.';
-  if (stopReason === 'SITE_UNAVAILABLE')
-    return sentence(`The site could not prepare an update: ${joinLines(stopMessage)}`);
-  return stopMessage && sentence(capitalise(joinLines(stopMessage)));
-}
 
 export function rolloutRow(rollout: Rollout, view: View): RolloutRow {
   const { id, nodes, succeeded, skipped, failed, unfinished, untouched } = rollout;
@@ -85,11 +71,12 @@ export function rolloutRow(rollout: Rollout, view: View): RolloutRow {
 
 export function rolloutDetails(rollout: Rollout, shown: ShownResults, view: View): RolloutDetails {
   const { id, startedBy, resumedBy, batchSize, maxFailures, revision, absent = 0, catchUpUntil } = rollout;
+  const row = rolloutRow(rollout, view);
   return {
-    ...rolloutRow(rollout, view),
-    stopped: stopCause(rollout),
+    ...row,
+    headline: headlineOf(rollout, row),
+    notice: noticeOf(rollout),
     next: nextStep(rollout),
-    warning: rollout.servesFailedProfile ? `${failedProfile.title} ${failedProfileAdvice(rollout)}` : '',
     absent: shown.absent.slice(0, shownAbsent).map(resultRow),
     moreAbsent: Math.max(absent - shownAbsent, 0),
     absentNote: catchUpUntil
@@ -102,7 +89,7 @@ export function rolloutDetails(rollout: Rollout, shown: ShownResults, view: View
       ['ended', formatTime(rollout.endedAt, view)],
       ['nodes at once', String(batchSize)],
       ['stops after', counted(maxFailures, 'failure')],
-      ['revision', printable(revision)],
+      ['revision', printable(shortRevision(revision))],
       ['ID', id],
     ]),
     failures: shown.failures.map(resultRow),
@@ -111,9 +98,17 @@ export function rolloutDetails(rollout: Rollout, shown: ShownResults, view: View
   };
 }
 
-/** A stop that an operator caused is only a warning. */
-export function stopTone({ stopReason }: Rollout): Tone {
-  return deliberateStops.includes(stopReason) ? 'warning' : 'bad';
+function noticeOf(rollout: Rollout): string {
+  const { endedAt, stopReason, servesFailedProfile } = rollout;
+  const stopped = `The rollout ${endedAt === undefined ? 'is stopping' : 'stopped'}. ${stopCause(rollout)}`;
+  const served = `${failedProfile.title} ${failedProfileAdvice(rollout)}`;
+  return [stopReason && stopped, servesFailedProfile && served].filter(Boolean).join(' ');
+}
+
+/** A percentage counts failed nodes too, so it would make a failed rollout look complete. */
+function headlineOf({ failed, state }: Rollout, { percent }: RolloutRow): string {
+  if (failed > 0) return 'Failed';
+  return state === RolloutState.STOPPED ? 'Stopped' : `${percent}%`;
 }
 
 function stateSuffix({ state, failed, unfinished, absent = 0 }: Rollout): string {
@@ -125,7 +120,8 @@ function stateSuffix({ state, failed, unfinished, absent = 0 }: Rollout): string
 function toneOf(rollout: Rollout): Tone {
   const { state } = rollout;
   if (state === RolloutState.FINISHED) return stateSuffix(rollout) ? 'warning' : 'good';
-  return state === RolloutState.STOPPED ? stopTone(rollout) : 'active';
+  if (state !== RolloutState.STOPPED) return 'active';
+  return isDeliberateStop(rollout) ? 'warning' : 'bad';
 }
 
 function nextStep(rollout: Rollout): RolloutDetails['next'] {
@@ -138,10 +134,11 @@ function nextStep(rollout: Rollout): RolloutDetails['next'] {
 }
 
 function resultRow(node: RolloutNode): RolloutResultRow {
-  const { identity, result, reason, message } = node;
+  const { identity, result, reason, message, output = '' } = node;
   return {
     identity: printable(identity),
     result: { text: capitalise(resultOf(node)), tone: resultTones[result] ?? 'neutral' },
-    detail: capitalise(joinLines(message)) || printable(reason),
+    detail: joinLines(message) || printable(reason),
+    output: printableLines(output),
   };
 }

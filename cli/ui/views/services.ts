@@ -10,17 +10,19 @@ import {
   type Webhook,
   WebhookState,
 } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
 import { credentialLine } from '../../presentation/status/dependencies.js';
 import { enumName } from '../../presentation/text/enum-name.js';
 import type { Field } from '../../presentation/text/fields.js';
 import { summariseLines } from '../../presentation/text/multiline.js';
+import { capitalise } from '../../presentation/text/sentence.js';
 import type { StyledText } from '../../presentation/text/style.js';
 import { formatClock, formatDistance, formatWireDuration } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { Fact, ServiceRow, Services } from '../protocol.js';
-import { ago, capitalise, factsOf, labelOf, toned } from './tones.js';
+import { ago, factsOf, labelOf, toned } from './tones.js';
 
 export function statusSummary(
   status: GetStatusResponse,
@@ -48,7 +50,7 @@ export function servicesOf(
       ['longest wait', formatWireDuration(queue?.oldest)],
       ['node keys', capitalise(printable(nodeKeys?.mode ?? 'off'))],
       ['profiles', profiles ? `${profiles.profiles}, loaded ${ago(profiles.loadedAt, view)}` : ''],
-      ['revision', printable(profiles?.revision ?? '')],
+      ['revision', printable(shortRevision(profiles?.revision ?? ''))],
       ['helper', profiles?.hasHelper === false ? 'None' : helper],
       ['event log', counted(stored, 'event')],
       ['lost events', { text: log?.lost ? String(log.lost) : '', style: 'bad' }],

@@ -9,12 +9,12 @@ import { styledRunStatus } from '../../presentation/describe/outcomes.js';
 import { stepName } from '../../presentation/describe/states.js';
 import { describeEvent } from '../../presentation/events/details.js';
 import { runNotes } from '../../presentation/hosts/runs.js';
-import { sentence } from '../../presentation/text/sentence.js';
+import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import { formatSpan, formatTime, formatWireDuration } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { RunTimeline, TimelineStep, Tone } from '../protocol.js';
 import { eventRow } from './events.js';
-import { capitalise, toned } from './tones.js';
+import { toned } from './tones.js';
 
 const maxUpdates = 20;
 

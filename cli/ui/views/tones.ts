@@ -2,6 +2,7 @@
 
 import { severityStyle } from '../../presentation/describe/findings.js';
 import type { Field } from '../../presentation/text/fields.js';
+import { capitalise } from '../../presentation/text/sentence.js';
 import { plainText, type Style, type StyledText } from '../../presentation/text/style.js';
 import { formatRoughSpan } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
@@ -35,10 +36,6 @@ export function factsOf(fields: readonly Field[]): Fact[] {
         .filter(({ text }) => text !== ''),
     }))
     .filter(({ lines }) => lines.length > 0);
-}
-
-export function capitalise(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 /** Turns an enum name such as `SHUT_DOWN` into `Shut down`. */

@@ -13,14 +13,13 @@ import { completeStart } from '../../../shared/agent/state/start.js';
 import { promoteUpdate } from '../../../shared/agent/state/update.js';
 import { messageOf } from '../../../shared/errors.js';
 import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
-import { clip } from '../../../shared/text.js';
+import { clip, keepEnds } from '../../../shared/text.js';
 import { Deactivation, type DeactivationOptions } from './deactivation.js';
 import { removeDeliveredCredentials, withInstalled } from './delivered-credentials.js';
 import {
   describeFailure,
   type Failure,
   failureOf,
-  halve,
   maxMessageBytes,
   maxSummaryBytes,
 } from './failure-text.js';
@@ -453,7 +452,7 @@ export class Activation {
       const recorded = state.activationFailure;
       if (recorded?.runId !== runId) return state;
       const message = [rollbackFailedPrefix + failure, `before that: ${recorded.message}`]
-        .map(halve)
+        .map((each) => keepEnds(each, maxMessageBytes / 2 - 2))
         .join('\n');
       return { ...state, activationFailure: { ...recorded, message, rollbackFailed: true } };
     });

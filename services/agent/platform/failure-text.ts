@@ -1,21 +1,12 @@
 // Describes a hook's failure within the size limit of a report.
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
-import { clip } from '../../../shared/text.js';
-import { lastBytes } from './hook-output.js';
+import { clip, lastBytes } from '../../../shared/text.js';
 import type { HookName, HookResult, Hooks } from './hooks.js';
 
 /** The limit of ActivationFailure.message in registry.proto. */
 export const maxMessageBytes = 2_048;
 export const maxSummaryBytes = 512;
-
-/** Shortens a failure to half of a message, keeping its first line and the end of the output. */
-export function halve(failure: string): string {
-  const [firstLine = '', ...output] = failure.split('\n');
-  const summary = clip(firstLine, maxSummaryBytes);
-  const room = maxMessageBytes / 2 - Buffer.byteLength(summary) - 2;
-  return `${summary}\n${lastBytes(output.join('\n'), room)}`.trim();
-}
 
 /** Returns a summary, followed by the output unless that must stay on the node. */
 export function describeFailure(

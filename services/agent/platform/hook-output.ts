@@ -1,19 +1,12 @@
 // Captures the output of a hook in a file of bounded size.
 
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync } from 'node:fs';
+import { lastBytes } from '../../../shared/text.js';
 
 /** Leaves room for a description within the 2,048 bytes of an activation failure. */
 const maxOutputBytes = 1_500;
 const maxLogBytes = 2 ** 20;
 const logCheckIntervalMs = 100;
-
-/** Returns the last `maxBytes` bytes of a text, without a partial character at the start. */
-export function lastBytes(text: string, maxBytes: number): string {
-  const bytes = Buffer.from(text);
-  let start = Math.max(0, bytes.length - maxBytes);
-  while (((bytes[start] ?? 0) & 0xc0) === 0x80) start += 1;
-  return bytes.toString('utf8', start);
-}
 
 /**
  * Collects a hook's output in a file. Unlike a pipe, a file stays writable for a daemon that the hook started,

@@ -7,7 +7,7 @@ import { replaceFileSync } from '../../../shared/files/replace-file.js';
 import { withRegularFile } from '../../../shared/files/safe-fs.js';
 import { readOrEmpty, readTextFile } from '../../../shared/files/text-file.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
-import { lastBytes } from './hook-output.js';
+import { lastBytes } from '../../../shared/text.js';
 import { readJournal } from './journal.js';
 import { lstatIfExists } from './paths.js';
 import { resolvableDirectories } from './write-policy.js';

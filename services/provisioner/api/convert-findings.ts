@@ -21,7 +21,7 @@ export function toWireFinding(finding: Finding): WireFinding {
 export function toFleetHealth(
   summary: Summary,
 ): Omit<GetFleetHealthResponse, 'unavailable' | 'appliedFilters'> {
-  const { cells, groups, expiring, nextExpiryAt } = summary;
+  const { cells, groups, causes = groups, expiring, nextExpiryAt } = summary;
   const nodes = HealthCounts.create();
   const byProfile = new Map<string, HealthCounts>();
   for (const cell of cells) {
@@ -30,11 +30,11 @@ export function toFleetHealth(
     addCell(counts, cell);
     addCell(nodes, cell);
   }
-  const order: readonly string[] = findingCodes;
   return {
     nodes,
     profiles: [...byProfile.keys()].sort().map((profile) => ({ profile, nodes: byProfile.get(profile) })),
-    findings: groups.map(toWireGroup).sort((a, b) => order.indexOf(a.code) - order.indexOf(b.code)),
+    findings: toWireGroups(groups),
+    causes: toWireGroups(causes),
     expiries: expiryHorizonsMs.map((ms, index) => ({ within: toDuration(ms), count: expiring[index] ?? 0 })),
     nextExpiryAt: optionalTimestamp(nextExpiryAt),
   };
@@ -43,6 +43,11 @@ export function toFleetHealth(
 function addCell(counts: HealthCounts, { health, count }: Cell): void {
   counts.total += count;
   counts[health.toLowerCase() as Lowercase<Health>] += count;
+}
+
+function toWireGroups(groups: readonly FindingGroup[]): WireGroup[] {
+  const order: readonly string[] = findingCodes;
+  return groups.map(toWireGroup).sort((a, b) => order.indexOf(a.code) - order.indexOf(b.code));
 }
 
 function toWireGroup({ title, count, identities, first }: FindingGroup): WireGroup {

@@ -48,7 +48,13 @@ export function conditionUnknown(subject: Subject): Detected {
   if (obstacle === undefined || obstacle.isBlocked || obstacle.isProfileLost) return undefined;
   const { message, reason } = obstacle;
   const cause = 'cannot be compared with what the site would deliver';
-  return { cause, details: message, reason, advice: findCause(reason)?.remedy };
+  return {
+    cause,
+    details: message,
+    reason,
+    advice: findCause(reason)?.remedy,
+    origin: findCause(reason)?.origin,
+  };
 }
 
 export function beingChecked(subject: Subject): Detected {

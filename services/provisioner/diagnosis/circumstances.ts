@@ -1,10 +1,10 @@
 // Fits the meaning and the remedy of a cause to a site and a node.
 
-import { type Advice, type Circumstances, fillIn } from '../../../shared/model/advice.js';
+import { type Circumstances, fillIn } from '../../../shared/model/advice.js';
 import { findCause } from '../../../shared/model/causes.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import { lastFinishedRun, type NodeRecord } from '../model/node-record.js';
-import type { SiteTraits, Subject } from './subject.js';
+import type { Occurrence, SiteTraits, Subject } from './subject.js';
 
 /** @param record omit it for advice about several nodes */
 export function circumstancesOf(traits: SiteTraits = {}, record?: NodeRecord): Circumstances {
@@ -41,9 +41,9 @@ export function explain(
   effect: string,
   code: string | undefined,
   exact?: string,
-): { readonly cause: string; readonly remedy?: Advice } {
+): Pick<Occurrence, 'cause' | 'remedy' | 'origin'> {
   const row = findCause(code, exact);
   if (row === undefined) return { cause: code ? `${effect} (${code})` : effect };
   const meaning = fillIn(row.meaning, circumstancesOf(site.traits, record));
-  return { cause: `${effect}, because ${meaning}`, remedy: row.remedy };
+  return { cause: `${effect}, because ${meaning}`, remedy: row.remedy, origin: row.origin };
 }

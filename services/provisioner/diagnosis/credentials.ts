@@ -69,6 +69,7 @@ export function renewalWaiting({ record, site, now }: Subject): Detected {
     cause: `waits to renew its ${names}, because the restored site may grant other names`,
     details: `the names can change at ${formatTimestamp(first.until)}, even if the site stays closed`,
     since: first.since,
+    origin: 'ENROLMENT_CLOSED',
   };
 }
 

@@ -351,3 +351,49 @@ it.each<[NodeRecord['assessment'], string[]]>([
   });
   expect(problemReasons(problems(record))).toEqual(expected);
 });
+
+describe('findings with one cause', () => {
+  const causes = (over: Partial<NodeRecord>) =>
+    problems(over)
+      .filter(({ secondary }) => !secondary)
+      .map(({ code, origin }) => [code, origin]);
+
+  it('name the rollout of a failed update once after a failed rollback', () => {
+    const update = { ...attempt('FAILED', hours(-1), 'ROLLBACK_FAILED'), rollout: 'r1' };
+    expect(reasons({ update })).toEqual(['ROLLBACK_FAILED', 'UPDATE_FAILED']);
+    expect(causes({ update })).toEqual([['ROLLBACK_FAILED', 'r1']]);
+  });
+
+  it('count once for a node that is switched off, and give the advice for that', () => {
+    const over = {
+      checkIn: checkedIn(hours(-50)),
+      credentialExpiresAt: hours(-1),
+      missedUpdate: { rollout: runIdAt(hours(-3)), at: hours(-3), force: false },
+    };
+    expect(reasons(over)).toEqual(['CREDENTIALS_EXPIRED', 'NOT_CHECKING_IN', 'UPDATE_MISSED']);
+    expect(causes(over)).toEqual([['CREDENTIALS_EXPIRED', undefined]]);
+    expect(problems(over)[0]?.advice).toContain('slipway identity retire n1');
+  });
+
+  it.each([
+    ['ACTIVATION_FAILED', 'abc'],
+    ['HELPER_EXIT', 'HELPER_FAILING'],
+    ['UNREACHABLE', undefined],
+  ])('attribute a provisioning that ended with %s to %s', (reason, origin) => {
+    expect(causes({ state: 'FAILED', reason, revision: 'abc' })).toEqual([['PROVISIONING_FAILED', origin]]);
+  });
+});
+
+it("shows the end of a hook's long output after a failed update", () => {
+  const update = attempt('SENT', hours(-1));
+  const record = nodeRecord('n1', { state: 'CONFIRMED', update });
+  const message = `activate exited with code 1\n${'starting\n'.repeat(160)}bad port`;
+  const event = {
+    type: 'UPDATE_FAILED',
+    identity: record.identity,
+    runId: update.runId,
+    renewal: false,
+  } as const;
+  const change = updated(record, { ...event, reason: 'ACTIVATION_FAILED', message }, now);
+  expect(problems({ ...change })[0]?.details).toMatch(/^activate exited with code 1\n.*\nbad port$/s);
+});

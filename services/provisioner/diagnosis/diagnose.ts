@@ -65,6 +65,8 @@ function findingOf(own: Found, all: readonly Found[], subject: Subject): Finding
     reason,
     since,
     nodeKey,
+    secondary: all.find((each) => rootOf(each, all) === root) === own ? undefined : true,
+    origin: root.origin,
     advice: adviceOf(root, all, subject),
   };
 }

@@ -31,7 +31,7 @@ export function replacementPending({ record, site, now }: Subject): Detected {
   const claim = replacementOf(record, site, now);
   if (claim === undefined) return undefined;
   return {
-    cause: `has stopped checking in, and ${describeClaimant(claim)} claims its name. It may have been reinstalled`,
+    cause: `has stopped checking in, and ${describeClaimant(claim)} claims its name, so it may have been reinstalled`,
     since: claim.firstAt,
     ...claimAdvice(claim),
   };

@@ -1,6 +1,7 @@
 // Detects the findings of a node that is not confirmed.
 
 import type { Advice } from '../../../shared/model/advice.js';
+import { findCause } from '../../../shared/model/causes.js';
 import { count } from '../../../shared/text.js';
 import {
   isRefusedNewcomer,
@@ -36,8 +37,8 @@ export function provisioningFailed(subject: Subject): Detected {
   const machine = (reason === 'KEY_MISMATCH' ? site.claims : site.applicants).get(record.identity);
   return {
     ...explain(subject, 'could not be provisioned', reason, record.cause),
-    // The record's own message may end before the hook's last lines.
-    details: (reason === 'ACTIVATION_FAILED' && lastFinishedRun(record)?.activationMessage) || message,
+    ...(findCause(reason)?.isAfterDelivery && { origin: record.revision }),
+    details: message,
     reason,
     nodeKey: reason === 'KEY_MISMATCH' || reason === 'TOKEN_EXHAUSTED' ? machine?.nodeKey : undefined,
     advice: stepsWithoutRetry.get(reason),
@@ -71,7 +72,7 @@ export function enrolmentPending(subject: Subject): Detected {
     return { ...explain(subject, effect, machine.reason), nodeKey: machine.nodeKey, advice: [] };
   // The operator may have acted since the machine's last attempt.
   if (run.cause === 'APPROVAL_REQUIRED' || (run.cause === 'ENROLMENT_CLOSED' && !site.isEnrolmentClosed))
-    return { cause: effect };
+    return { cause: effect, origin: 'APPROVAL_REQUIRED' };
   const found = explain(subject, effect, run.cause);
   return { ...found, details: run.message, advice: found.remedy && [] };
 }
@@ -83,8 +84,8 @@ export function provisioningDeferred(subject: Subject): Detected {
   const code = run?.cause ?? 'DEFERRED';
   const found = explain(subject, 'is not provisioned yet', code);
   if (code === 'NO_PROFILE') return found;
-  const isRetryUseless = code === 'NO_REVISION' || code === 'AGENT_DOWNLOADING';
-  return { ...found, details: record.message, advice: isRetryUseless ? [] : undefined };
+  if (code === 'NO_REVISION') return { ...found, advice: [] };
+  return { ...found, details: record.message, advice: code === 'AGENT_DOWNLOADING' ? [] : undefined };
 }
 
 function deferredRun(record: NodeRecord): RecordedRun | undefined {

@@ -40,7 +40,7 @@ const replaceCredentials = step(
   'UPDATE',
   'Check that the node checks in. To send new credentials now, run "slipway update NAME --force"',
 );
-const renewalFaults = ['NODE_REFUSED', 'RENEWAL_FAILED'];
+const renewalFaults = ['NODE_REFUSED', 'RENEWAL_FAILED', 'NOT_CHECKING_IN'];
 const retryRun = step('RUN', 'The node is retried automatically. To retry now, run "slipway provision NAME"');
 const listReasons = 'Run "slipway plan", which lists the nodes with the cause and the next step';
 
@@ -219,6 +219,7 @@ const table = {
     title: 'stopped checking in',
     meaning: 'An enrolled node has not checked in for two hours. Ends at its next check-in',
     advice: [causes.NODE_GONE.remedy, 'If the machine is gone for good, run "slipway identity retire NAME"'],
+    follows: ['UPDATE_UNANSWERED', 'REPLACEMENT_PENDING'],
     detect: machines.notCheckingIn,
   },
   RENEWAL_WAITING: {
@@ -241,6 +242,7 @@ const table = {
       'An update could not reach the node. Ends when the node is updated or provisioned, when you revert the change, or when the name is retired or forgotten. `slipway why NAME` shows whether the rollout will still [deliver the update](../guides/keep-nodes-current.md#absent-nodes)',
     advice: updates.retry,
     startsWithRemedy: true,
+    follows: ['NOT_CHECKING_IN'],
     detect: updates.updateMissed,
   },
   ISSUER_UNAVAILABLE: {

@@ -59,6 +59,7 @@ export interface Occurrence {
   readonly reason?: string | undefined;
   readonly since?: number | undefined;
   readonly nodeKey?: string | undefined;
+  readonly origin?: string | undefined;
   /** Precedes the rule's advice. */
   readonly remedy?: Advice | undefined;
   /** These replace the rule's own. */

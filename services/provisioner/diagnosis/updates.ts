@@ -19,7 +19,10 @@ import { formatTimestamp } from './format.js';
 import type { Detected, Occurrence, Subject } from './subject.js';
 
 /** The part of an update or a renewal that describes its failure. */
-export type Failure = Pick<RecordedUpdate, 'runId' | 'since' | 'reason' | 'failureCause' | 'message'>;
+export type Failure = Pick<
+  RecordedUpdate,
+  'runId' | 'since' | 'reason' | 'failureCause' | 'message' | 'rollout'
+>;
 
 export const retry: Step = step('UPDATE', 'Then run "slipway update NAME"');
 export const retryWithForce: Step = step('UPDATE', 'Then run "slipway update NAME --force"');
@@ -29,16 +32,20 @@ const waitLonger = only(
 );
 
 const filesAfter: ReadonlyMap<string, string> = new Map([
-  ['ACTIVATION_FAILED', 'It rolled back and has its old files'],
-  ['ROLLBACK_FAILED', 'It may not have its old files'],
+  ['ACTIVATION_FAILED', 'it rolled back and has its old files'],
+  ['ROLLBACK_FAILED', 'it may not have its old files'],
 ]);
 
 /** @param action completes "could not" */
 export function describeFailure(subject: Subject, failure: Failure, action: string): Occurrence {
   const { runId, since, reason, failureCause, message } = failure;
-  const { cause, remedy } = explain(subject, `could not ${action}`, reason, failureCause);
+  const {
+    cause,
+    remedy,
+    origin = failure.rollout,
+  } = explain(subject, `could not ${action}`, reason, failureCause);
   const files = describeFiles(subject.record, runId, reason, since);
-  return { cause: `${cause}. ${files}`, details: message, reason, since, remedy };
+  return { cause: `${cause}; ${files}`, details: message, reason, since, remedy, origin };
 }
 
 function describeFiles(
@@ -48,10 +55,10 @@ function describeFiles(
   since: number,
 ): string {
   // A managed node keeps the files if its new agent crashes after the switch.
-  if (installation?.runId === runId) return 'It has the new files';
+  if (installation?.runId === runId) return 'it has the new files';
   if (reason === 'CONFIRMATION_MISSED' && (checkIn?.at ?? 0) < since)
-    return 'It may have the old or the new files';
-  return filesAfter.get(reason) ?? 'It still has its old files';
+    return 'it may have the old or the new files';
+  return filesAfter.get(reason) ?? 'it still has its old files';
 }
 
 export function rollbackFailed({ record }: Subject): Detected {
@@ -60,7 +67,8 @@ export function rollbackFailed({ record }: Subject): Detected {
   if (state !== 'CONFIRMED') {
     if (state === 'SHUT_DOWN' || record.reason !== reason) return undefined;
     const advice = [causes[reason].remedy, step('RUN', 'Then run "slipway provision NAME"')];
-    return { cause: 'could not roll back its configuration', details: record.message, reason, advice };
+    const cause = 'could not roll back its configuration';
+    return { cause, details: record.message, reason, origin: record.revision, advice };
   }
   const attempt = [update, renewal].find((each) => each?.reason === reason);
   // Releases before 0.4.0 recorded only the attempt.
@@ -72,14 +80,15 @@ export function rollbackFailed({ record }: Subject): Detected {
     details: attempt?.message,
     reason,
     since,
+    origin: attempt?.rollout,
   };
 }
 
 export function updateUnanswered({ record }: Subject): Detected {
   const update = unansweredUpdate(record);
   if (update === undefined) return undefined;
-  const cause = 'was sent an update, and has not been heard from since. It may have the old or the new files';
-  return { cause, reason: update.reason, since: update.since };
+  const cause = 'was sent an update, and has not reported since, so it may have the old or the new files';
+  return { cause, reason: update.reason, since: update.since, origin: update.rollout };
 }
 
 export function updateFailed(subject: Subject): Detected {
@@ -99,6 +108,7 @@ export function updateFailed(subject: Subject): Detected {
 
 export function agentFellBack({ record }: Subject): Detected {
   const fallback = currentFallback(record);
+  const origin = record.update?.runId === fallback?.runId ? record.update?.rollout : undefined;
   if (fallback === undefined || isOpen(record.update)) return undefined;
   // A node keeps a downloaded agent when its profile drops the release, and is then not outdated after a fallback.
   const advice = isUpToDate(record.assessment)
@@ -110,8 +120,9 @@ export function agentFellBack({ record }: Subject): Detected {
         retryWithForce,
       ]
     : undefined;
-  const cause = 'fell back to its previous agent. It has the new files';
-  return { cause, details: fallback.message, reason: 'ACTIVATION_FAILED', since: fallback.since, advice };
+  const cause = 'fell back to its previous agent, but has the new files';
+  const { message, since } = fallback;
+  return { cause, details: message, reason: 'ACTIVATION_FAILED', since, origin, advice };
 }
 
 export function updateMissed(subject: Subject): Detected {
@@ -198,7 +209,7 @@ export function updateUnconfirmed({ record: { update, renewal }, now }: Subject)
   }
   const title = sent === update ? 'an update' : 'a renewal';
   return {
-    cause: `was sent ${title} and has not confirmed it yet. It may have the old or the new files`,
+    cause: `has not confirmed ${title} yet, so it may have the old or the new files`,
     since: sent.since,
   };
 }

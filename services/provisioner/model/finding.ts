@@ -20,6 +20,10 @@ export interface Finding<Code extends string = string> {
   /** Unix milliseconds. */
   readonly since: number | undefined;
   readonly nodeKey?: string | undefined;
+  /** True if a more urgent finding has the same cause. */
+  readonly secondary?: true | undefined;
+  /** The site's problem, the rollout or the revision from which it follows. */
+  readonly origin?: string | undefined;
 }
 
 export interface Diagnosis<Code extends string = string> {

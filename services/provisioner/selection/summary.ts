@@ -26,7 +26,10 @@ export interface FindingGroup {
 
 export interface Summary {
   readonly cells: readonly Cell[];
+  /** One for each code. */
   readonly groups: readonly FindingGroup[];
+  /** One for each code and origin, without secondary findings. Members before 0.6.0 omit it. */
+  readonly causes?: readonly FindingGroup[];
   /** The number of nodes for each of {@link expiryHorizonsMs}. */
   readonly expiring: readonly number[];
   /** The first expiry that is still to come, in Unix milliseconds. */
@@ -41,6 +44,7 @@ const namesPerGroup = 3;
 export function summarise(records: Iterable<NodeRecord>, diagnose: Diagnose, now: number): Summary {
   const cells = new Map<string, Cell>();
   const groups = new Map<string, FindingGroup>();
+  const causes = new Map<string, FindingGroup>();
   const expiries: number[] = [];
   for (const record of records) {
     const { identity, state, reason, profile = '', credentialExpiresAt } = record;
@@ -51,14 +55,17 @@ export function summarise(records: Iterable<NodeRecord>, diagnose: Diagnose, now
     else cell.count += 1;
     for (const [index, first] of findings.entries()) {
       // Findings with the same code are adjacent, and their node counts once.
-      if (first.code !== findings[index - 1]?.code)
-        addGroup(groups, { title: rules[first.code].title, count: 1, identities: [identity], first });
+      if (first.code === findings[index - 1]?.code) continue;
+      const group = { title: rules[first.code].title, count: 1, identities: [identity], first };
+      addGroup(groups, first.code, group);
+      if (!first.secondary) addGroup(causes, causeKey(first), group);
     }
     if (credentialExpiresAt !== undefined && reason !== 'NODE_RETIRED') expiries.push(credentialExpiresAt);
   }
   return {
     cells: [...cells.values()],
     groups: [...groups.values()],
+    causes: [...causes.values()],
     expiring: expiryHorizonsMs.map((ms) => expiries.filter((at) => at <= now + ms).length),
     nextExpiryAt: earliest(expiries.filter((at) => at > now)),
   };
@@ -67,10 +74,15 @@ export function summarise(records: Iterable<NodeRecord>, diagnose: Diagnose, now
 /** The result can have several cells with the same values. */
 export function mergeSummaries(summaries: readonly Summary[]): Summary {
   const groups = new Map<string, FindingGroup>();
-  for (const group of summaries.flatMap((each) => each.groups)) addGroup(groups, { ...group });
+  const causes = new Map<string, FindingGroup>();
+  for (const summary of summaries) {
+    for (const group of summary.groups) addGroup(groups, group.first.code, group);
+    for (const group of summary.causes ?? summary.groups) addGroup(causes, causeKey(group.first), group);
+  }
   return {
     cells: summaries.flatMap(({ cells }) => cells),
     groups: [...groups.values()],
+    causes: [...causes.values()],
     expiring: expiryHorizonsMs.map((_, index) =>
       summaries.reduce((sum, each) => sum + (each.expiring[index] ?? 0), 0),
     ),
@@ -78,10 +90,14 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
   };
 }
 
-function addGroup(groups: Map<string, FindingGroup>, added: FindingGroup): void {
-  const group = groups.get(added.first.code);
+function causeKey({ code, origin = '' }: Finding): string {
+  return `${code} ${origin}`;
+}
+
+function addGroup(groups: Map<string, FindingGroup>, key: string, added: FindingGroup): void {
+  const group = groups.get(key);
   if (group === undefined) {
-    groups.set(added.first.code, added);
+    groups.set(key, { ...added });
     return;
   }
   group.count += added.count;

@@ -1,21 +1,14 @@
 // The list of everything that needs an operator, with a link to each remedy.
 
 import type { JSX } from 'preact';
-import type { Banner, Overview } from '../../protocol.js';
+import type { Overview } from '../../protocol.js';
 import { href } from '../route.js';
 import { Card } from './basics.js';
 import { Icon } from './icon.js';
 
-/** A pause has no link, and stays a banner. */
-export function attentionItems({ banners, attention }: Overview): Banner[] {
-  return [...banners.filter(({ link }) => link !== undefined), ...attention].sort(
-    (a, b) => Number(a.tone !== 'bad') - Number(b.tone !== 'bad'),
-  );
-}
-
 export function Attention({ overview }: { readonly overview: Overview }): JSX.Element {
-  const items = attentionItems(overview);
-  if (items.length === 0) {
+  const { attention: items, gaps } = overview;
+  if (items.length + gaps.length === 0) {
     return (
       <section class="card all-clear good" aria-label="Needs attention">
         <Icon name="check" />
@@ -26,11 +19,12 @@ export function Attention({ overview }: { readonly overview: Overview }): JSX.El
   return (
     <Card title="Needs attention">
       <ul class="items attention">
-        {items.map(({ title, text, tone, link }, index) => (
+        {items.map(({ title, text, output = [], tone, link }, index) => (
           <li key={index} class={tone}>
             <Icon name="alert" />
             <div>
-              <strong>{title}</strong> <span class="muted">{text}</span>
+              <strong>{title}</strong> <p class="muted">{text}</p>
+              {output.length > 0 && <pre class="output">{output.join('\n')}</pre>}
             </div>
             {link && (
               <a class="button small" href={href(link.page, link.query)}>
@@ -40,6 +34,7 @@ export function Attention({ overview }: { readonly overview: Overview }): JSX.El
           </li>
         ))}
       </ul>
+      {gaps.length > 0 && <p class="card-body muted">{gaps.join(' ')}</p>}
     </Card>
   );
 }

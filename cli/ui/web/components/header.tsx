@@ -6,7 +6,6 @@ import type { Connection, Live } from '../live.js';
 import { type OnAction, pausePrompt, resumePrompt } from '../prompts.js';
 import { href } from '../route.js';
 import type { Theme } from '../theme.js';
-import { attentionItems } from './attention.js';
 import { Icon } from './icon.js';
 import { SignOut } from './sign-out.js';
 
@@ -42,7 +41,7 @@ export function Header({ page, live, theme, onToggleTheme, onAction }: HeaderPro
   const [label, tone] = connectionLabels[live.connection.state];
   const current = parents[page] ?? page;
   const counts: Partial<Record<PageName, number>> = overview
-    ? { overview: attentionItems(overview).length, identities: overview.pendingMachines }
+    ? { overview: overview.attention.length, identities: overview.pendingMachines }
     : {};
   const themeLabel = `Switch to the ${theme === 'dark' ? 'light' : 'dark'} theme`;
   return (

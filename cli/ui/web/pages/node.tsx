@@ -95,7 +95,7 @@ function Why({ node: { health, explanation } }: { readonly node: NodeDetails }):
     <section class="card why" aria-label="Explanation" data-health={health?.key}>
       <h2>{verdict}</h2>
       <p>{summary}</p>
-      {details.length > 0 && <pre>{details.join('\n')}</pre>}
+      {details.length > 0 && <pre class="output">{details.join('\n')}</pre>}
       {nextSteps.map((text) => (
         <p key={text}>{text}</p>
       ))}

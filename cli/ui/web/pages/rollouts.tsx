@@ -77,19 +77,11 @@ export function RolloutPage({
         </div>
       ) : (
         <>
-          {rollout.stopped !== '' && (
-            <p class={`banner ${rollout.state.tone}`}>
-              <span>
-                <strong>The rollout {rollout.state.tone === 'active' ? 'is stopping' : 'stopped'}.</strong>{' '}
-                {rollout.stopped}
-              </span>
-            </p>
-          )}
-          {rollout.warning !== '' && <p class="banner bad">{rollout.warning}</p>}
+          {rollout.notice !== '' && <p class={`banner ${rollout.state.tone}`}>{rollout.notice}</p>}
           <section class="card fleet" aria-label="Progress">
             <div class="fleet-head">
               <p>
-                <span class="percent">{rollout.percent}%</span> {rollout.totals}
+                <span class="percent">{rollout.headline}</span> {rollout.totals}
               </p>
               <p class="muted">{rollout.waiting}</p>
             </div>
@@ -142,13 +134,14 @@ export function RolloutPage({
 function Results({ rows }: { readonly rows: readonly RolloutResultRow[] }): JSX.Element {
   return (
     <ul class="items">
-      {rows.map(({ identity, result, detail }) => (
+      {rows.map(({ identity, result, detail, output }) => (
         <li key={identity}>
           <div class="item-head">
             <NodeLink identity={identity} />
             <Badge {...result} />
           </div>
           {result.tone !== 'good' && detail !== '' && <p class="muted">{detail}</p>}
+          {output.length > 0 && <pre class="output">{output.join('\n')}</pre>}
         </li>
       ))}
     </ul>

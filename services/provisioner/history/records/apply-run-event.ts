@@ -3,6 +3,7 @@
 import { activationReason } from '../../../../shared/model/activation-failure.js';
 import { findCause } from '../../../../shared/model/causes.js';
 import type { BootId, RunId } from '../../../../shared/model/identity.js';
+import { keepEnds } from '../../../../shared/text.js';
 import type { EventOf } from '../../model/event.js';
 import { lastUnconfirmedRun, maxConsecutiveUpgrades, recentUpgrades } from '../../model/node-past.js';
 import {
@@ -212,9 +213,10 @@ export function rolledBack(record: NodeRecord, event: EventOf<'ACTIVATION_FAILED
     provisioned: undefined,
   };
   if (backoffMs === undefined) return change;
+  const message = storableText(keepEnds(event.message, maxMessageLength), maxMessageLength);
   return {
     ...change,
-    ...failed(activationReason(event.cause), storableText(event.message, maxMessageLength), event.cause),
+    ...failed(activationReason(event.cause), message, event.cause),
     expectConfigured: false,
     nextRetryAt: at + Math.floor(backoffMs),
     released: undefined,

@@ -1,7 +1,9 @@
 // Computes how updates, renewals and check-ins change a node's record. They never change its state.
 
+import { findCause } from '../../../../shared/model/causes.js';
 import type { RunId } from '../../../../shared/model/identity.js';
 import { credentialId } from '../../../../shared/model/installation.js';
+import { keepEnds } from '../../../../shared/text.js';
 import type { EventOf } from '../../model/event.js';
 import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.js';
 import { isRenewable } from '../../model/node-condition.js';
@@ -93,7 +95,9 @@ export function updated(
       const failed = moved('FAILED', {
         reason: event.reason,
         failureCause: event.cause,
-        message: event.message,
+        message: findCause(event.reason)?.isAfterDelivery
+          ? keepEnds(event.message, maxMessageLength)
+          : event.message,
       });
       // Only a fallback can follow a confirmation.
       if (event.cause === 'AGENT_FELL_BACK') return { ...failed, ...fellBack(record, event, at) };

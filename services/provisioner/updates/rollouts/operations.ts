@@ -66,7 +66,7 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
         return skipped('UNCHANGED', 'the only differences are local edits; pass --force to overwrite them');
       if (update.state === 'UNCHANGED')
         return skipped('UNCHANGED', 'the node already has this configuration');
-      if (update.state === 'FAILED') return failed(update.reason, firstLine(update));
+      if (update.state === 'FAILED') return failed(update.reason, update.message);
       return update.state === 'CONFIRMED' ? succeeded : undefined;
     },
   },
@@ -114,17 +114,12 @@ function provisioningResult({ before }: Claim, record: NodeRecord): NodeResult |
   const { outcome, endedAt, cause } = lastFinishedRun(record) ?? {};
   if (cause === 'AGENT_DOWNLOADING' && record.state !== 'FAILED') return undefined;
   const hasRun = endedAt !== before.lastRunAt;
-  if (hasRun && (outcome === 'DEFERRED' || outcome === 'SHUT_DOWN'))
-    return failed(outcome, firstLine(record));
+  if (hasRun && (outcome === 'DEFERRED' || outcome === 'SHUT_DOWN')) return failed(outcome, record.message);
   // A failed node can be queued again between two polls, so its state alone does not show the failure.
   const hasFailed =
     (record.stateSince !== before.stateSince && record.state === 'FAILED') ||
     (hasRun && record.reason !== '' && outcome !== 'CANCELLED' && outcome !== 'SUPERSEDED');
-  return hasFailed ? failed(record.reason, firstLine(record)) : undefined;
-}
-
-function firstLine({ message }: { readonly message: string }): string {
-  return message.trim().split('\n', 1)[0] ?? '';
+  return hasFailed ? failed(record.reason, record.message) : undefined;
 }
 
 export function failed(reason: string, message: string): NodeResult {

@@ -14,7 +14,9 @@ const result = z.enum(['SUCCEEDED', 'FAILED', 'SKIPPED', 'UNFINISHED']);
 export const entriesSchema = z.array(
   z.object({
     batch: z.object({ number, total: number, first: text, last: text }).optional(),
-    node: z.object({ identity: text, result, reason: text, message: text }).optional(),
+    node: z
+      .object({ identity: text, result, reason: text, message: text, output: text.optional() })
+      .optional(),
   }),
 );
 

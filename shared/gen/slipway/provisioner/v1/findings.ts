@@ -65,7 +65,18 @@ export interface Finding {
     | Date
     | undefined;
   /** The fingerprint of the node key of a refused machine, if the finding explains that machine's refusals. */
-  nodeKey?: string | undefined;
+  nodeKey?:
+    | string
+    | undefined;
+  /** True if a more urgent finding of the node has the same cause. */
+  secondary?:
+    | boolean
+    | undefined;
+  /**
+   * Set if the cause can affect other nodes too: the kind of a SiteProblem, APPROVAL_REQUIRED, the ID of the rollout whose
+   * update failed, or the revision with which the node's provisioning failed.
+   */
+  origin?: string | undefined;
 }
 
 /** The nodes that have a finding with one code. */
@@ -116,6 +127,8 @@ function createBaseFinding(): Finding {
     reason: "",
     since: undefined,
     nodeKey: undefined,
+    secondary: undefined,
+    origin: undefined,
   };
 }
 
@@ -144,6 +157,12 @@ export const Finding: MessageFns<Finding> = {
     }
     if (message.nodeKey !== undefined) {
       writer.uint32(66).string(message.nodeKey);
+    }
+    if (message.secondary !== undefined) {
+      writer.uint32(72).bool(message.secondary);
+    }
+    if (message.origin !== undefined) {
+      writer.uint32(82).string(message.origin);
     }
     return writer;
   },
@@ -225,6 +244,22 @@ export const Finding: MessageFns<Finding> = {
             message.nodeKey = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.secondary = reader.bool();
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.origin = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -250,6 +285,8 @@ export const Finding: MessageFns<Finding> = {
     message.reason = object.reason ?? "";
     message.since = object.since ?? undefined;
     message.nodeKey = object.nodeKey ?? undefined;
+    message.secondary = object.secondary ?? undefined;
+    message.origin = object.origin ?? undefined;
     return message;
   },
 };

@@ -509,7 +509,11 @@ export interface GetFleetHealthResponse {
    * there are none. While it is set, a filter by `health` or `findings` can select the wrong nodes, so repeat the call
    * before you act on it. It omits nodes that only await their own check-in, and those of members before 0.6.0.
    */
-  unassessed?: number | undefined;
+  unassessed?:
+    | number
+    | undefined;
+  /** Like `findings`, but without secondary findings, and with one entry for each code and origin. */
+  causes: FindingGroup[];
 }
 
 /** The health of one profile's nodes. */
@@ -2562,6 +2566,7 @@ function createBaseGetFleetHealthResponse(): GetFleetHealthResponse {
     unavailable: [],
     appliedFilters: [],
     unassessed: undefined,
+    causes: [],
   };
 }
 
@@ -2590,6 +2595,9 @@ export const GetFleetHealthResponse: MessageFns<GetFleetHealthResponse> = {
     }
     if (message.unassessed !== undefined) {
       writer.uint32(64).int32(message.unassessed);
+    }
+    for (const v of message.causes ?? []) {
+      FindingGroup.encode(v!, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -2671,6 +2679,14 @@ export const GetFleetHealthResponse: MessageFns<GetFleetHealthResponse> = {
             message.unassessed = reader.int32();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.causes.push(FindingGroup.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2698,6 +2714,7 @@ export const GetFleetHealthResponse: MessageFns<GetFleetHealthResponse> = {
     message.unavailable = object.unavailable?.map((e) => e) || [];
     message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
     message.unassessed = object.unassessed ?? undefined;
+    message.causes = object.causes?.map((e) => FindingGroup.fromPartial(e)) || [];
     return message;
   },
 };

@@ -252,6 +252,8 @@ export interface RolloutNode {
   reason: string;
   /** A human-readable message of at most 1,024 bytes. */
   message: string;
+  /** The last lines that the failed hook or the helper printed, or the agent's note that it withheld them. */
+  output?: string | undefined;
 }
 
 /** The request for StartRollout. */
@@ -998,7 +1000,7 @@ export const RolloutBatch: MessageFns<RolloutBatch> = {
 };
 
 function createBaseRolloutNode(): RolloutNode {
-  return { identity: "", result: 0, reason: "", message: "" };
+  return { identity: "", result: 0, reason: "", message: "", output: undefined };
 }
 
 export const RolloutNode: MessageFns<RolloutNode> = {
@@ -1014,6 +1016,9 @@ export const RolloutNode: MessageFns<RolloutNode> = {
     }
     if (message.message !== undefined && message.message !== "") {
       writer.uint32(34).string(message.message);
+    }
+    if (message.output !== undefined) {
+      writer.uint32(42).string(message.output);
     }
     return writer;
   },
@@ -1063,6 +1068,14 @@ export const RolloutNode: MessageFns<RolloutNode> = {
             message.message = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.output = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1084,6 +1097,7 @@ export const RolloutNode: MessageFns<RolloutNode> = {
     message.result = object.result ?? 0;
     message.reason = object.reason ?? "";
     message.message = object.message ?? "";
+    message.output = object.output ?? undefined;
     return message;
   },
 };

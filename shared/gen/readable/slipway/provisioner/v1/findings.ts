@@ -59,7 +59,18 @@ export interface Finding {
     | Date
     | undefined;
   /** The fingerprint of the node key of a refused machine, if the finding explains that machine's refusals. */
-  nodeKey?: string | undefined;
+  nodeKey?:
+    | string
+    | undefined;
+  /** True if a more urgent finding of the node has the same cause. */
+  secondary?:
+    | boolean
+    | undefined;
+  /**
+   * Set if the cause can affect other nodes too: the kind of a SiteProblem, APPROVAL_REQUIRED, the ID of the rollout whose
+   * update failed, or the revision with which the node's provisioning failed.
+   */
+  origin?: string | undefined;
 }
 
 /** The nodes that have a finding with one code. */

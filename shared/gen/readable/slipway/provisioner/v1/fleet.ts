@@ -491,7 +491,11 @@ export interface GetFleetHealthResponse {
    * there are none. While it is set, a filter by `health` or `findings` can select the wrong nodes, so repeat the call
    * before you act on it. It omits nodes that only await their own check-in, and those of members before 0.6.0.
    */
-  unassessed?: number | undefined;
+  unassessed?:
+    | number
+    | undefined;
+  /** Like `findings`, but without secondary findings, and with one entry for each code and origin. */
+  causes: FindingGroup[];
 }
 
 /** The health of one profile's nodes. */

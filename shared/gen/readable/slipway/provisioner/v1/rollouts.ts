@@ -234,6 +234,8 @@ export interface RolloutNode {
   reason: string;
   /** A human-readable message of at most 1,024 bytes. */
   message: string;
+  /** The last lines that the failed hook or the helper printed, or the agent's note that it withheld them. */
+  output?: string | undefined;
 }
 
 /** The request for StartRollout. */

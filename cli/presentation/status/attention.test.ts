@@ -1,0 +1,165 @@
+import { describe, expect, test } from 'vitest';
+import { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import {
+  Rollout,
+  RolloutOperation,
+  RolloutState,
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { plainView } from '../../../test/support/views.js';
+import { CommandError } from '../../command-error.js';
+import { attentionOf, gapsOf, type Lists } from './attention.js';
+
+type Status = Parameters<typeof GetStatusResponse.fromPartial>[0];
+
+function group(code: string, identity: string, origin?: string, severity = 'WARNING') {
+  const first = { cause: `has ${code}`, details: 'exit 1\n\u001b[2J', origin };
+  return { code, severity, title: code, count: 1, identities: [identity], first, advice: `Fix ${code}` };
+}
+
+function entriesOf(causes: ReturnType<typeof group>[], status: Status = {}, lists: Lists = {}) {
+  const health = GetFleetHealthResponse.fromPartial({ causes });
+  return attentionOf(
+    GetStatusResponse.fromPartial({ ready: true, ...status }),
+    { health, ...lists },
+    plainView,
+  ).entries;
+}
+
+function problem(kind: string): Status {
+  return { siteProblems: { problems: [{ kind, severity: 'CRITICAL', message: 'why', advice: 'Fix it.' }] } };
+}
+
+const failedUpdate = Rollout.create({
+  id: 'r1',
+  operation: RolloutOperation.UPDATE,
+  state: RolloutState.STOPPED,
+  revision: 'abc',
+  nodes: 3,
+  failed: 1,
+  untouched: 2,
+  needsFollowUp: true,
+  servesFailedProfile: true,
+  advice: 'Revert it',
+});
+
+describe('one cause makes one entry', () => {
+  const rollouts = { rollouts: [failedUpdate] };
+
+  test("for a bad edit, with its nodes, new machines and the hook's output", () => {
+    const causes = [
+      group('PROVISIONING_FAILED', 'new', 'abc'),
+      group('UPDATE_FAILED', 'a', 'r1'),
+      group('OUTDATED', 'b'),
+    ];
+    expect(entriesOf(causes, problem('ROLLOUT_UNRESOLVED'), { rollouts })).toMatchObject([
+      {
+        topic: 'ROLLOUT',
+        code: 'r1',
+        isSevere: true,
+        details: [
+          'New machines still receive the failed profile.',
+          '1 node PROVISIONING_FAILED: new.',
+          '1 node UPDATE_FAILED: a.',
+          '1 node OUTDATED: b.',
+          'a has UPDATE_FAILED.',
+        ],
+        output: ['exit 1', '\\u{1b}[2J'],
+        advice: 'Revert it',
+      },
+    ]);
+  });
+
+  test("for a failed rollback, whose advice precedes the rollout's", () => {
+    expect(entriesOf([group('ROLLBACK_FAILED', 'a', 'r1', 'CRITICAL')], {}, { rollouts })).toMatchObject([
+      { advice: 'Fix ROLLBACK_FAILED. Revert it' },
+    ]);
+  });
+
+  test.each<[string, string, Status]>([
+    ['SECRET_MISSING', 'SECRET_MISSING', {}],
+    ['NO_REVISION', 'PROVISIONING_DEFERRED', { profiles: { publication: { whyNone: 'none is published' } } }],
+    ['HELPER_FAILING', 'PROVISIONING_FAILED', { breaker: { open: true } }],
+    ['ENROLMENT_CLOSED', 'ENROLMENT_PENDING', { nodeKeys: { enrolmentClosed: true } }],
+  ])('for the problem %s, its component and its nodes', (kind, code, status) => {
+    const pending = ListPendingMachinesResponse.fromPartial({
+      machines: kind === 'ENROLMENT_CLOSED' ? [{ refusal: { identity: 'a', reason: kind } }] : [],
+    });
+    expect(entriesOf([group(code, 'a', kind)], { ...status, ...problem(kind) }, { pending })).toMatchObject([
+      { code: kind, details: expect.arrayContaining([`1 node ${code}: a.`]), advice: 'Fix it.' },
+    ]);
+  });
+
+  test('for a lost discovery, which also makes the provisioner not ready', () => {
+    const status = { ...problem('DISCOVERY_UNREACHABLE'), ready: false, discoveries: [{ connected: false }] };
+    expect(entriesOf([], status)).toMatchObject([{ code: 'DISCOVERY_UNREACHABLE' }]);
+  });
+
+  test('for a machine that waits for approval', () => {
+    const pending = ListPendingMachinesResponse.fromPartial({ machines: [{ refusal: { identity: 'a' } }] });
+    expect(entriesOf([group('ENROLMENT_PENDING', 'a', 'APPROVAL_REQUIRED')], {}, { pending })).toMatchObject([
+      { topic: 'MACHINES' },
+    ]);
+  });
+
+  test('but a node with another cause keeps its own', () => {
+    const causes = [
+      group('UPDATE_FAILED', 'a', 'r1'),
+      group('UPDATE_FAILED', 'z', 'r0'),
+      group('PROVISIONING_FAILED', 'n'),
+    ];
+    expect(entriesOf(causes, {}, { rollouts }).map(({ title }) => title)).toEqual([
+      'Update of 3 nodes has failed: 0 updated, 1 failed, 2 untouched.',
+      '1 node UPDATE_FAILED: z.',
+      '1 node PROVISIONING_FAILED: n.',
+    ]);
+  });
+});
+
+test('lists the severe entries first, merges the groups of one code, and leaves out notes', () => {
+  const causes = [
+    group('UPDATE_FAILED', 'a', 'r1'),
+    group('UPDATE_FAILED', 'b', 'r2'),
+    group('ROLLBACK_FAILED', 'c', undefined, 'CRITICAL'),
+    group('RETIRED', 'd', undefined, 'INFO'),
+  ];
+  expect(entriesOf(causes).map(({ title }) => title)).toEqual([
+    '1 node ROLLBACK_FAILED: c.',
+    '2 nodes UPDATE_FAILED: a, b.',
+  ]);
+});
+
+test('lists the findings of a provisioner that does not group them by cause', () => {
+  const health = GetFleetHealthResponse.fromPartial({ findings: [group('UPDATE_FAILED', 'a')] });
+  expect(entriesOf([], {}, { health })).toMatchObject([
+    { code: 'UPDATE_FAILED', advice: 'Fix UPDATE_FAILED' },
+  ]);
+});
+
+test('lists the rollouts that the provisioner marks, and every stopped one of an older provisioner', () => {
+  const state = RolloutState.STOPPED;
+  const rollouts = [
+    { id: 'open', state, needsFollowUp: true },
+    { id: 'settled', state, needsFollowUp: false },
+    { id: 'older', state },
+    { id: 'failed', state: RolloutState.FINISHED, servesFailedProfile: true },
+  ].map((each) => Rollout.create(each));
+  expect(entriesOf([], {}, { rollouts: { rollouts } }).map(({ code }) => code)).toEqual([
+    'open',
+    'older',
+    'failed',
+  ]);
+});
+
+test.each([
+  { rollouts: new CommandError('no database') },
+  { webhooks: new CommandError('no database') },
+  { health: GetFleetHealthResponse.create({ unavailable: ['no database'] }) },
+])('reports a check that failed', (lists) => {
+  expect(gapsOf(lists)).toEqual(['no database']);
+});
+
+test('reports a provisioner that is too old to check', () => {
+  expect(gapsOf({ health: undefined })).toEqual([expect.stringContaining('too old')]);
+});

@@ -1,0 +1,173 @@
+// Lists what needs an operator, for `slipway status` and the dashboard. One cause makes one entry, so nodes appear
+// under the problem or the rollout that has caused their findings.
+
+import type { FindingGroup } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import {
+  type ListRolloutsResponse,
+  type Rollout,
+  RolloutOperation,
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { counted, joinSentences } from '../../../shared/text.js';
+import { CommandError } from '../../command-error.js';
+import { examples, failedProfile, needsOperator } from '../describe/attention.js';
+import { isDeliberateStop, rolloutTitle, stopCause, totalsOf } from '../describe/rollouts.js';
+import { printableLines } from '../text/multiline.js';
+import { sentence } from '../text/sentence.js';
+import type { View } from '../text/view.js';
+import { type Extra, listed } from './extras.js';
+import { type Entry, serviceEntries } from './services.js';
+
+export interface Lists {
+  readonly health?: Extra<GetFleetHealthResponse>;
+  readonly pending?: Extra<ListPendingMachinesResponse>;
+  readonly rollouts?: Extra<ListRolloutsResponse>;
+  readonly webhooks?: Extra<ListWebhooksResponse>;
+}
+
+export interface Attention {
+  /** The severe ones first. */
+  readonly entries: readonly Entry[];
+  /** The findings that need no operator. */
+  readonly notes: readonly FindingGroup[];
+}
+
+/** The lines of a message that an entry shows: its summary, and the end of the output. */
+const shownOutput = 5;
+
+export function attentionOf(status: GetStatusResponse, lists: Lists, view: View): Attention {
+  const health = listed(lists.health);
+  const rollouts = listed(lists.rollouts)?.rollouts;
+  // A provisioner before 0.6.0 does not group the findings by cause.
+  const groups = new Set(health?.causes.length ? health.causes : health?.findings);
+  // The findings and the rollouts say more than these problems, and appear sooner.
+  const replaced = [health && 'NODE_CREDENTIALS', rollouts && 'ROLLOUT_UNRESOLVED'];
+  const entries = [
+    ...serviceEntries(status, listed(lists.webhooks), view)
+      .filter(({ code }) => !replaced.includes(code))
+      .map((entry) => withNodes(entry, take(groups, [entry.code]))),
+    ...(rollouts ?? [])
+      .filter(needsOperator)
+      .map((each) => rolloutEntry(each, take(groups, originsOf(each)))),
+  ];
+  const machines = waitingMachines(status, listed(lists.pending));
+  if (machines.length > 0) take(groups, ['APPROVAL_REQUIRED']);
+  const others = mergedByCode(groups);
+  entries.push(
+    ...others.filter(({ severity }) => severity !== 'INFO').map(groupEntry),
+    ...machinesEntry(machines),
+  );
+  return {
+    entries: entries.sort((a, b) => Number(b.isSevere) - Number(a.isSevere)),
+    notes: others.filter(({ severity }) => severity === 'INFO'),
+  };
+}
+
+/** Returns why the entries may be incomplete, so that an empty list is not mistaken for a healthy site. */
+export function gapsOf(lists: Lists): string[] {
+  const { health, pending, rollouts, webhooks } = lists;
+  const gaps = [health, pending, rollouts, webhooks].flatMap((response) => {
+    if (response instanceof CommandError) return [response.message];
+    return response !== undefined && 'unavailable' in response ? response.unavailable : [];
+  });
+  if ('health' in lists && health === undefined) gaps.push('the provisioner is too old to diagnose nodes');
+  return [...new Set(gaps)].map((gap) => printable(gap));
+}
+
+/** Returns, for example, `4 nodes failed an update: a, b, c and 1 more`. */
+export function describeGroup({ count, title, identities }: FindingGroup, suffix = ''): string {
+  return `${counted(count, 'node')} ${printable(title + suffix)}: ${examples(identities, count)}`;
+}
+
+/** Removes and returns the groups that have one of the origins. */
+function take(groups: Set<FindingGroup>, origins: readonly string[]): FindingGroup[] {
+  const taken = [...groups].filter(({ code, first }) => origins.includes(first?.origin ?? code));
+  for (const group of taken) groups.delete(group);
+  return mergedByCode(taken);
+}
+
+function mergedByCode(groups: Iterable<FindingGroup>): FindingGroup[] {
+  const byCode = new Map<string, FindingGroup>();
+  for (const group of groups) {
+    const other = byCode.get(group.code);
+    const identities = [...(other?.identities ?? []), ...group.identities];
+    byCode.set(group.code, { ...(other ?? group), count: group.count + (other?.count ?? 0), identities });
+  }
+  return [...byCode.values()];
+}
+
+/** An update that has stopped also leaves its other nodes outdated, and new machines fail with its profile. */
+function originsOf({ id, operation, revision, servesFailedProfile }: Rollout): string[] {
+  if (operation !== RolloutOperation.UPDATE) return [id];
+  return [id, 'OUTDATED', ...(servesFailedProfile ? [revision] : [])];
+}
+
+function withNodes(entry: Entry, groups: readonly FindingGroup[]): Entry {
+  return { ...entry, details: [...entry.details, ...groups.map((group) => sentence(describeGroup(group)))] };
+}
+
+function rolloutEntry(rollout: Rollout, groups: readonly FindingGroup[]): Entry {
+  const { id, failed, servesFailedProfile, advice } = rollout;
+  const hasFailed = failed > 0 || servesFailedProfile === true;
+  const failure = groups.find(({ first }) => first?.origin === id);
+  const { details, output } = firstCause(failure);
+  return {
+    topic: 'ROLLOUT',
+    code: id,
+    isSevere: hasFailed || !isDeliberateStop(rollout),
+    title: `${rolloutTitle(rollout)} has ${hasFailed ? 'failed' : 'stopped'}: ${totalsOf(rollout)}.`,
+    details: [
+      servesFailedProfile ? failedProfile.title : stopCause(rollout),
+      ...groups.map((group) => sentence(describeGroup(group))),
+      ...details,
+    ].filter(Boolean),
+    output,
+    // A node whose workload may be down comes before the rollout.
+    advice: printable(joinSentences(failure?.severity === 'CRITICAL' ? failure.advice : '', advice)),
+  };
+}
+
+function groupEntry(group: FindingGroup): Entry {
+  const { code, severity, advice } = group;
+  return {
+    topic: 'NODES',
+    code: printable(code),
+    isSevere: severity !== 'WARNING',
+    title: sentence(describeGroup(group)),
+    ...firstCause(group),
+    advice: printable(advice),
+  };
+}
+
+function firstCause(group: FindingGroup | undefined): Required<Pick<Entry, 'details' | 'output'>> {
+  if (group?.first === undefined) return { details: [], output: [] };
+  const [summary, ...lines] = printableLines(group.first.details);
+  return {
+    details: [sentence(printable(`${group.identities[0]} ${group.first.cause}`))],
+    output: summary === undefined ? [] : [summary, ...lines.slice(-shownOutput)],
+  };
+}
+
+/** A claim on a bound name is a finding of that node instead, and closed enrolment has its own entry. */
+function waitingMachines(
+  { nodeKeys }: GetStatusResponse,
+  response: ListPendingMachinesResponse | undefined,
+): string[] {
+  return (response?.machines ?? [])
+    .filter(
+      ({ boundKey, refusal }) =>
+        !boundKey && !(nodeKeys?.enrolmentClosed && refusal?.reason === 'ENROLMENT_CLOSED'),
+    )
+    .map(({ refusal }) => refusal?.identity ?? '');
+}
+
+function machinesEntry(names: readonly string[]): Entry[] {
+  if (names.length === 0) return [];
+  const title = `${counted(names.length, 'machine')} waiting for approval: ${examples(names, names.length)}.`;
+  const advice = 'Run "slipway identity pending", which shows how to approve each';
+  return [{ topic: 'MACHINES', code: 'APPROVAL_REQUIRED', isSevere: false, title, details: [], advice }];
+}

@@ -1,0 +1,186 @@
+// Describes the faults of the site's services, with one entry for each.
+
+import type { SiteProblem } from '../../../shared/gen/slipway/provisioner/v1/problems.js';
+import type {
+  GetStatusResponse,
+  PauseStatus,
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { summariseLines } from '../text/multiline.js';
+import { sentence } from '../text/sentence.js';
+import { plainText, type StyledText } from '../text/style.js';
+import { formatSince } from '../text/time.js';
+import type { View } from '../text/view.js';
+import { problemOf, unownedNote } from './cluster.js';
+import {
+  breakerLine,
+  credentialLine,
+  discoveryLines,
+  logLines,
+  nodeKeysLine,
+  profilesLines,
+  queueLine,
+  webhookLines,
+} from './dependencies.js';
+
+/** One cause that needs an operator. All text is safe for a terminal. */
+export interface Entry {
+  readonly topic: 'SERVICE' | 'NODES' | 'ROLLOUT' | 'MACHINES';
+  /** The kind of the problem, the code of the finding or the ID of the rollout. */
+  readonly code: string;
+  readonly isSevere: boolean;
+  readonly title: string;
+  readonly details: readonly string[];
+  /** The lines of a hook's output or of another message, which follow the details. */
+  readonly output?: readonly string[];
+  readonly advice: string;
+}
+
+/** The lines of a component, whose highlighted ones are a fault. */
+interface Component {
+  /** The first one names the fault. */
+  readonly kinds: readonly [string, ...string[]];
+  readonly lines: readonly StyledText[];
+  /** True if the lines say more than the problems of those kinds, and so replace them. */
+  readonly isDetailed?: true;
+  /** Applies if the provisioner lists no such problem. */
+  readonly advice?: string;
+}
+
+/** By the kind of a problem, or of a fault that only a component's state shows. */
+const titles: Readonly<Record<string, string>> = {
+  CREDENTIAL_EXPIRY: 'A credential expires soon.',
+  NODE_CREDENTIALS: "Nodes' credentials are overdue.",
+  STORE_UNWRITABLE: 'The store cannot be written.',
+  SIGNER_UNAVAILABLE: 'A credential is unusable.',
+  FILE_INVALID: 'A credential file is invalid.',
+  PROFILES_INVALID: 'The profiles are invalid.',
+  SECRET_MISSING: 'A secret is missing.',
+  NO_REVISION: 'No profiles are in use.',
+  HELPER_FAILING: 'The helper fails for every node.',
+  DISCOVERY_UNREACHABLE: 'Discovery is unreachable.',
+  ENROLMENT_CLOSED: 'Enrolment is closed.',
+  MEMBER_DOWN: 'A cluster member has a problem.',
+  SIZE_LIMIT: 'The site is close to a limit on its size.',
+  WEBHOOK_FAILING: 'A webhook is failing.',
+  EVENTS_LOST: 'Events are not being stored.',
+  QUEUE_FULL: 'The queue is full.',
+};
+
+const checkLog = "Check the provisioner's log.";
+const credentialKinds = ['CREDENTIAL_EXPIRY', 'SIGNER_UNAVAILABLE', 'FILE_INVALID'];
+
+/** A provisioner older than 0.4.0 lists no problems, so only its components show its faults. */
+export function serviceEntries(
+  status: GetStatusResponse,
+  webhooks: ListWebhooksResponse | undefined,
+  view: View,
+): Entry[] {
+  let problems = status.siteProblems?.problems ?? [];
+  const faults: Entry[] = [];
+  for (const component of componentsOf(status, webhooks, view)) {
+    const lines = component.lines.filter(isHighlighted);
+    const problem = problems.find(({ kind }) => component.kinds.includes(kind));
+    if (lines.length === 0 || (problem !== undefined && !component.isDetailed)) continue;
+    problems = problems.filter(({ kind }) => !component.kinds.includes(kind));
+    const [code] = component.kinds;
+    faults.push({
+      topic: 'SERVICE',
+      code,
+      isSevere: lines.some(({ style }) => style === 'bad'),
+      title: titles[code] ?? '',
+      details: lines.map((line) => sentence(plainText(line))),
+      advice: printable(problem?.advice ?? component.advice ?? checkLog),
+    });
+  }
+  const entries = [...pauseEntry(status.pause, view), ...problems.map(problemEntry), ...faults];
+  // A provisioner that is not ready usually has a problem that says why.
+  if (status.ready || entries.some(({ code, isSevere }) => isSevere && code !== 'WEBHOOK_FAILING'))
+    return entries;
+  const details = [sentence(printable(status.notReadyBecause))];
+  const title = 'The provisioner is not ready.';
+  return [
+    { topic: 'SERVICE', code: 'NOT_READY', isSevere: true, title, details, advice: checkLog },
+    ...entries,
+  ];
+}
+
+/** Returns true for a line in the style of a fault or a warning. */
+export function isHighlighted(line: StyledText): line is Exclude<StyledText, string> {
+  return typeof line !== 'string' && (line.style === 'bad' || line.style === 'busy');
+}
+
+function componentsOf(
+  status: GetStatusResponse,
+  webhooks: ListWebhooksResponse | undefined,
+  view: View,
+): Component[] {
+  const { profiles, breaker, discoveries, credentials, log, queue } = status;
+  const profileLines = profilesLines(profiles, view);
+  return [
+    {
+      kinds: ['MEMBER_DOWN', 'MEMBERS_DIFFER'],
+      lines: clusterFaults(status),
+      isDetailed: true,
+      advice: 'Start the member or check its log. `slipway cluster` has the details.',
+    },
+    {
+      kinds: ['ENROLMENT_CLOSED'],
+      lines: [nodeKeysLine(status)],
+      advice: 'Check the bindings, then run `slipway identity open`.',
+    },
+    profiles?.problem
+      ? { kinds: ['PROFILES_INVALID'], lines: profileLines, isDetailed: true }
+      : { kinds: ['NO_REVISION'], lines: profileLines },
+    { kinds: ['HELPER_FAILING'], lines: [breakerLine(breaker, view)], isDetailed: true },
+    { kinds: ['DISCOVERY_UNREACHABLE'], lines: discoveries.flatMap((each) => discoveryLines(each, view)) },
+    { kinds: ['EVENTS_LOST', 'STORE_UNWRITABLE'], lines: logLines(log) },
+    { kinds: ['QUEUE_FULL'], lines: [queueLine(queue)], advice: 'Increase queue_limit or workers.' },
+    {
+      kinds: ['WEBHOOK_FAILING'],
+      lines: webhookLines(webhooks),
+      isDetailed: true,
+      advice: 'Fix the receiver. If it rejects one event, run `slipway webhooks skip NAME`.',
+    },
+    ...credentials.map((each): Component => {
+      const ifUsable = each.message === '' ? 'CREDENTIAL_EXPIRY' : 'FILE_INVALID';
+      const kind = each.usable ? ifUsable : 'SIGNER_UNAVAILABLE';
+      return { kinds: [kind, ...credentialKinds], lines: [credentialLine(each, view)] };
+    }),
+  ];
+}
+
+/** A member's problem is only a warning while every node has an owner. */
+function clusterFaults({ cluster }: GetStatusResponse): StyledText[] {
+  if (cluster === undefined) return [];
+  const members = cluster.members.flatMap((member): StyledText[] => {
+    const cause = problemOf(member);
+    return cause === undefined ? [] : [{ text: `${printable(member.name)}: ${cause}`, style: 'busy' }];
+  });
+  return [...members, ...unownedNote(cluster).map((text): StyledText => ({ text, style: 'bad' }))];
+}
+
+function problemEntry({ kind, severity, message, members, advice }: SiteProblem): Entry {
+  const hasExpired = kind === 'CREDENTIAL_EXPIRY' && severity === 'CRITICAL';
+  const reporters = members.length > 0 ? ` (reported by ${printable(members.join(', '))})` : '';
+  return {
+    topic: 'SERVICE',
+    code: printable(kind),
+    isSevere: severity !== 'WARNING',
+    title: hasExpired ? 'A credential has expired.' : (titles[kind] ?? 'The site has a problem.'),
+    details: [sentence(summariseLines(message) + reporters)],
+    advice: printable(advice),
+  };
+}
+
+function pauseEntry(pause: PauseStatus | undefined, view: View): Entry[] {
+  if (pause?.paused !== true) return [];
+  const by = pause.by === '' ? '' : ` by ${printable(pause.by)}`;
+  const message = pause.message === '' ? '' : `: ${printable(pause.message)}`;
+  const details = [sentence(`Paused${by} ${formatSince(pause.since, view)}${message}`)];
+  const advice = 'To continue, run `slipway resume`.';
+  return [
+    { topic: 'SERVICE', code: 'PAUSED', isSevere: false, title: 'Provisioning is paused.', details, advice },
+  ];
+}
