@@ -47,7 +47,8 @@ const namesIn = ({ out }: { readonly out: string }) => out.match(/\bn\d{4}\b/g);
 test('sorts all pages', async () => {
   const { run, client } = await site();
   expect(namesIn(await run('fleet --sort since'))).toEqual(names.toReversed());
-  expect(namesIn(await run('fleet --reverse --json --limit 2'))).toEqual(['n2000', 'n1999']);
+  const { records } = JSON.parse((await run('fleet --reverse --json --limit 2')).out);
+  expect(records).toMatchObject([{ identity: 'n2000' }, { identity: 'n1999' }]);
   expect(namesIn(await run('fleet --sort profile --reverse'))).toEqual(names);
   expect((await client.nodes({}, { order: 'STATE_SINCE' }).next()).value?.identity).toBe('n2000');
 });

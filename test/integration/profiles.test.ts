@@ -57,7 +57,7 @@ it('defers an unmatched node without a helper, and shows a broken edit in the st
   );
   site.write('profiles.yaml', `${profiles}    fils: []\n`);
   await site.line(({ event }) => event === 'profiles_invalid');
-  expect(await run('status')).toMatch(/^profiles +1 profile, .*\n +the changed files are invalid.*line 6/m);
+  expect(await run('status')).toMatch(/^The profiles are invalid.\n +the changed files are invalid.*line 6/m);
   expect(await run('status', '--verbose')).toMatch(/^helper +none$/m);
   site.write('profiles.yaml', `${profiles}  - { name: rest, match: { identity: "*" }, defer: not yet }\n`);
   await site.line(({ event }) => event === 'profiles_reloaded');

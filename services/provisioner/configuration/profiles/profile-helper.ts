@@ -104,7 +104,7 @@ export class ProfileHelper implements Helper, HelperDryRunner {
   }
 
   #unmatched(): Evaluation {
-    return this.#deferral('NO_PROFILE', 'no profile matches this node');
+    return this.#deferral('NO_PROFILE', 'no profile matches this node, and no helper is set');
   }
 
   #deferral(deferralCause: NonNullable<HelperReply['deferralCause']>, msg: string): Evaluation {
