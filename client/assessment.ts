@@ -19,16 +19,18 @@ export async function whenAssessed<Response>(
   fetch: () => Promise<Response>,
   { poll, report, toError, clock }: AssessmentWait,
 ): Promise<Response> {
-  // An edit can raise the number, and it can oscillate around a stuck node, so progress is any number not seen before.
+  // An edit can raise the number, and it can oscillate around a stuck node, so progress is a fall to a new number.
   const seen = new Set<number>();
+  let previous = Number.POSITIVE_INFINITY;
   let deadline = 0;
   for (;;) {
     const response = await fetch();
     let left = unassessedIn(response);
     if (left === 0) return response;
     while (left > 0) {
-      if (!seen.has(left)) deadline = clock.monotonic() + maxStallMs;
+      if (left < previous && !seen.has(left)) deadline = clock.monotonic() + maxStallMs;
       seen.add(left);
+      previous = left;
       if (clock.monotonic() >= deadline) throw toError(stallMessage(left));
       report?.(left);
       await pause(clock);
@@ -49,5 +51,5 @@ function unassessedIn(response: unknown): number {
 }
 
 function stallMessage(left: number): string {
-  return `cannot select by health or finding: the provisioner has yet to check ${counted(left, 'node')}, and has made no progress for a minute; check "slipway status" and the provisioner's log, or select by name or profile`;
+  return `cannot select the nodes: the provisioner has yet to check ${counted(left, 'node')}, and has made no progress for a minute; check "slipway status" and the provisioner's log, or select by name or profile`;
 }

@@ -21,10 +21,10 @@ export function lastBytes(text: string, maxBytes: number): string {
   return decoder.decode(bytes.subarray(start));
 }
 
-/** Shortens a failure of several lines. It keeps the summary in the first line, and the end of the output after it. */
+/** Shortens a failure to `maxBytes`. It keeps the summary in the first line, and the end of the output after it. */
 export function keepEnds(text: string, maxBytes: number): string {
   const [firstLine = '', ...output] = text.split('\n');
-  if (output.length === 0 || encoder.encode(text).length <= maxBytes) return text;
+  if (output.length === 0 || encoder.encode(text).length <= maxBytes) return clip(text, maxBytes);
   const summary = `${clip(firstLine, maxBytes / 2)}\n`;
   return summary + lastBytes(output.join('\n'), maxBytes - encoder.encode(summary).length);
 }

@@ -28,7 +28,10 @@ test('waits while the assessment progresses, also if an edit lengthens it', asyn
   expect(lines).toHaveLength(15);
 });
 
-test('fails if a node is stuck, although others come and go', async () => {
-  const { result } = await select((seconds) => 1 + (seconds % 2));
+test.each([
+  ['a node is stuck, although others come and go', (seconds: number) => 1 + (seconds % 2)],
+  ['the queue only grows', (seconds: number) => 1 + seconds],
+])('fails if %s', async (_, unassessedAt) => {
+  const { result } = await select(unassessedAt);
   expect(result).toMatchObject({ reason: { exitCode: 1, message: expect.stringContaining('no progress') } });
 });

@@ -26,8 +26,8 @@ export interface Connection<Service> {
   call<Req, Res>(method: Method<Req, Res>, request: NoInfer<Req>, timeoutMs?: number): Promise<Res>;
 }
 
-/** With --health or --finding, each call waits until its selection is complete. */
-interface SelectionOptions extends Pick<FilterOptions, 'health' | 'finding'> {
+/** With --health, --finding or --data, each call waits until its selection is complete. */
+interface SelectionOptions extends Pick<FilterOptions, 'health' | 'finding' | 'data'> {
   /** Set by a view that says itself if its result is incomplete. */
   readonly allowIncomplete?: boolean;
 }
@@ -58,7 +58,8 @@ function connector<Service>(client: Service, peer: Peer) {
       transport.call(method, request, timeoutMs).catch((error: unknown) => {
         throw error instanceof RpcError ? toCommandError(error, { ...target, timeoutMs }) : error;
       });
-    const waits = (options.health ?? options.finding) !== undefined && !options.allowIncomplete;
+    const waits =
+      (options.health ?? options.finding ?? options.data) !== undefined && !options.allowIncomplete;
     try {
       return await use({
         client,

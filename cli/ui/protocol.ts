@@ -81,13 +81,6 @@ export interface FleetHealth extends HealthCounts {
   readonly findings: readonly Choice[];
 }
 
-export interface FailureGroup {
-  readonly reason: string;
-  readonly count: number;
-  readonly meaning: string;
-  readonly advice: string;
-}
-
 export interface RefusedNode {
   readonly identity: string;
   readonly address: string;
@@ -134,9 +127,8 @@ export interface Overview {
   readonly progress: Progress;
   /** Null if the provisioner has not reported it. */
   readonly health: FleetHealth | null;
-  readonly failures: readonly FailureGroup[];
-  /** Explains why the groups add up to more than the failed nodes. Empty if they do not. */
-  readonly failuresNote: string;
+  /** The reasons with which nodes' provisioning has failed. */
+  readonly reasons: readonly string[];
   readonly refused: { readonly nodes: readonly RefusedNode[]; readonly note: string };
   /** Empty unless the provisioner is part of a cluster. */
   readonly members: readonly Member[];

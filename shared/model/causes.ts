@@ -270,7 +270,7 @@ export const runFailures = {
     remedy: [
       "Provide the secret's file, readable by the provisioner's user. No restart is needed",
       only('CLUSTER', 'Every member needs the file'),
-      only('CONFIGURED', 'Until then, updates leave the node alone'),
+      only('CONFIGURED', 'Updates leave it alone while the secret is missing'),
     ],
     origin: 'SECRET_MISSING',
     rollout: 'EXEMPT',
@@ -332,7 +332,7 @@ const refusal: Cause = {
     only('NEW', 'If it is not yours, investigate the machine at that address'),
     only(
       'CONFIGURED',
-      'Until then it keeps its files, but its credentials will expire. If it is not yours, run "slipway identity retire NAME"',
+      'While it is refused, it keeps its files, but its credentials will expire. If it is not yours, run "slipway identity retire NAME"',
     ),
   ],
   renewal: 'WHOLE_NODE',

@@ -72,11 +72,11 @@ test('finds a failed node and its reason, retries it, and reprovisions it', asyn
   const { stack, repairHelper } = await startSite();
   await stack.start('mock-node');
   const page = await openPage(browser, (await startUi(stack)).url);
-  const failures = region(page, 'Failures by reason');
-  await expectText(failures).toContain('The helper exited with an error 1 node HELPER_EXIT Fix the helper.');
-
-  await expectText(region(page, 'Needs attention')).toContain('1 node failed to be provisioned');
-  await failures.getByRole('link', { name: '1 node' }).click();
+  const attention = region(page, 'Needs attention');
+  await expectText(attention).toMatch(
+    /1 node failed to be provisioned.* the helper exited with an error.*no rack for/,
+  );
+  await attention.getByRole('link', { name: 'View nodes' }).click();
   await names(page).toEqual([third]);
   expect(await page.getByLabel('Reason').inputValue()).toBe('HELPER_EXIT');
   await page.getByRole('columnheader', { name: 'Health' }).waitFor();
@@ -299,7 +299,7 @@ test('slipway demo --ui shows healthy and failing nodes, approvals and a rollout
   onTestFinished(async () => void (await demo.stop()));
   const page = await openPage(browser, demo.url);
   await expectText(region(page, 'Health')).toMatch(/Well [1-9]/);
-  await expectText(region(page, 'Failures by reason')).toContain('UNREACHABLE');
+  await expectText(region(page, 'Needs attention')).toContain('the node is unreachable');
   await expectText(region(page, 'Needs attention')).toContain('3 machines waiting for approval');
   await navigate(page, 'Rollouts');
   await page.getByRole('link', { name: /^Update of \d+ nodes$/ }).waitFor();

@@ -110,7 +110,7 @@ it('delivers, tests and skips a webhook although the owner of its name lacks it'
   await expect
     .poll(async () => JSON.parse((await other.run('webhooks', '--json')).out).webhooks)
     .toMatchObject([{ owner: having, state: 'WEBHOOK_STATE_RETRYING' }]);
-  expect((await without.run('status')).out).toMatch(/^webhooks +cmdb: retrying/m);
+  expect((await without.run('status')).out).toMatch(/^A webhook is failing.\n +cmdb: retrying/m);
   expect((await without.run('webhooks', 'skip', 'cmdb')).out).toContain('skipped event 1:');
   await expect.poll(() => receiver.sequences[0]).toBe('2');
   expect((await without.run('webhooks', 'test', 'cmdb')).out).toContain('HTTP 204');

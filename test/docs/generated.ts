@@ -41,7 +41,10 @@ const pages: Readonly<Record<string, Readonly<Record<string, Table>>>> = {
     causes: [
       ['Cause', 'Outcome or reason', 'Meaning', 'Action'],
       ...Object.entries<Cause>(causes)
-        .filter(([, { refines, deferredBy }]) => refines ?? deferredBy)
+        // Only records have CONFIGURED_ELSEWHERE.
+        .filter(
+          ([code, { refines, deferredBy }]) => code !== 'CONFIGURED_ELSEWHERE' && (refines ?? deferredBy),
+        )
         .map(([code, row]) => [`\`${code}\``, `\`${row.refines ?? 'DEFERRED'}\``, ...describeCause(row)]),
     ],
   },
@@ -80,8 +83,8 @@ function markdownPages(): GeneratedPage[] {
   });
 }
 
-function describeCause({ meaning, remedy }: Cause): string[] {
-  return [capitalise(fillIn(meaning)), withCodeSpans(renderAdvice(remedy))];
+function describeCause({ meaning, remedy, source }: Cause): string[] {
+  return [capitalise(fillIn(meaning)), withCodeSpans(renderAdvice(remedy, { source }))];
 }
 
 function markdown([header = [], ...body]: Table): string {

@@ -60,7 +60,7 @@ describe('slipway and a provisioner', () => {
   test('pause shows in status and blocks provision until resume', async () => {
     const { run } = await setUp();
     expect((await run('pause', 'switch maintenance')).out).toMatch(/^paused: yes, .*: switch maintenance\n$/);
-    expect((await run('status')).out).toMatch(/^paused +yes, .*switch maintenance$/m);
+    expect((await run('status')).out).toMatch(/^Provisioning is paused.\n.*switch maintenance.$/m);
     expect(await run('provision', 'good.example.net')).toMatchObject({ code: 1, out: '' });
     expect(await run('resume')).toMatchObject({ code: 0, out: 'resumed\n' });
     expect((await run('status', '--verbose')).out).toMatch(/^paused +no$/m);

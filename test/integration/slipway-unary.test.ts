@@ -63,7 +63,7 @@ describe('slipway status', () => {
     const outage = () => {
       throw new RpcError(status.UNAVAILABLE, 'no database', { reason: 'STORE_UNAVAILABLE' });
     };
-    expect(await show(outage)).toMatch(/^nodes +unknown: no database$/m);
+    expect(await show(outage)).toMatch(/^nodes +unknown\n +incomplete: no database$/m);
   });
 
   test('--json prints every field under its proto JSON name', async () => {

@@ -36,7 +36,7 @@ it('shows the lag and the last error, and skips the failing event', async () => 
   await expect.poll(async () => (await run('webhooks')).out).toMatch(/^cmdb +retrying +2 /m);
   expect((await run('webhooks')).out).toContain('  HTTP 400: bad \\u{1b}[2Jevent\n  Attempt ');
   expect((await run('status')).out).toMatch(
-    /^webhooks +cmdb: retrying, 2 events behind; last error: HTTP 400/m,
+    /^A webhook is failing.\n +cmdb: retrying, 2 events behind; last error: HTTP 400/m,
   );
   expect(JSON.parse((await run('status', '--json')).out).webhooks).toMatchObject([
     { name: 'cmdb', state: 'WEBHOOK_STATE_RETRYING' },

@@ -20,9 +20,12 @@ export const quietSite: SiteState = {
   isPaused: false,
 };
 
-export function watchOf(clock: Clock, site = quietSite): HealthCacheOptions['site'] {
+export function watchOf(
+  clock: Clock,
+  site = quietSite,
+): HealthCacheOptions['site'] & SelectorOptions['site'] {
   const cached = () => (record: NodeRecord) => diagnose(record, site, clock.now());
-  return { cached, current: async () => cached(), expire: () => {}, cacheKey: () => '' };
+  return { cached, current: async () => cached(), isComplete: true, expire: () => {}, cacheKey: () => '' };
 }
 
 /** @param owned the records that the filters without a column in the store search */

@@ -74,7 +74,9 @@ export function describeEvent({ details, node }: Event, view: View): string {
       const { message, failuresInARow, nextAttemptAt } = details.value;
       const streak = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
       const next = nextAttemptAt === undefined ? '' : `; next attempt at ${formatClock(nextAttemptAt, view)}`;
-      const result = details.value.reason === 'ROLLBACK_FAILED' ? 'ROLLBACK_FAILED' : 'rolled back';
+      // An event of an older version does not say how the rollback ended.
+      const { reason = 'failed' } = details.value;
+      const result = reason === 'ACTIVATION_FAILED' ? 'rolled back' : printable(reason);
       return `${result}${streak}${colon(message)}${next}`;
     }
     case 'provisionLoop': {

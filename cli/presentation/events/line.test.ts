@@ -131,7 +131,12 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     'ACTIVATION_FAILED',
     {
       $case: 'activationFailed',
-      value: { message: 'hooks.check failed\nno nginx', failuresInARow: 2, nextAttemptAt: fromNoon(60) },
+      value: {
+        reason: 'ACTIVATION_FAILED',
+        message: 'hooks.check failed\nno nginx',
+        failuresInARow: 2,
+        nextAttemptAt: fromNoon(60),
+      },
     },
     'rolled back, 2 failures in a row: hooks.check failed | no nginx; next attempt at 12:01:00',
   ],

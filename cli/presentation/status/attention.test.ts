@@ -71,8 +71,8 @@ describe('one cause makes one entry', () => {
     ]);
   });
 
-  test("for a failed rollback, whose advice precedes the rollout's", () => {
-    expect(entriesOf([group('ROLLBACK_FAILED', 'a', 'r1', 'CRITICAL')], {}, { rollouts })).toMatchObject([
+  test.each(['r1', 'abc'])("for a failed rollback from %s, whose advice precedes the rollout's", (origin) => {
+    expect(entriesOf([group('ROLLBACK_FAILED', 'a', origin, 'CRITICAL')], {}, { rollouts })).toMatchObject([
       { advice: 'Fix ROLLBACK_FAILED. Revert it' },
     ]);
   });
@@ -94,6 +94,21 @@ describe('one cause makes one entry', () => {
   test('for a lost discovery, which also makes the provisioner not ready', () => {
     const status = { ...problem('DISCOVERY_UNREACHABLE'), ready: false, discoveries: [{ connected: false }] };
     expect(entriesOf([], status)).toMatchObject([{ code: 'DISCOVERY_UNREACHABLE' }]);
+  });
+
+  test('for a problem that also makes the members of a cluster not ready', () => {
+    const cluster = { members: [{ name: 'a', status: { ready: false, breakerOpen: true } }] };
+    expect(entriesOf([], { ...problem('HELPER_FAILING'), cluster })).toMatchObject([
+      { code: 'HELPER_FAILING' },
+    ]);
+  });
+
+  test('for several missing secrets, which is severe if their nodes are', () => {
+    const problems = ['a', 'b'].map((message) => ({ kind: 'SECRET_MISSING', severity: 'WARNING', message }));
+    const expired = group('CREDENTIALS_EXPIRED', 'n', 'SECRET_MISSING', 'CRITICAL');
+    expect(entriesOf([expired], { siteProblems: { problems } })).toMatchObject([
+      { isSevere: true, details: ['a.', 'b.', '1 node CREDENTIALS_EXPIRED: n.'] },
+    ]);
   });
 
   test('for a machine that waits for approval', () => {
@@ -127,6 +142,19 @@ test('lists the severe entries first, merges the groups of one code, and leaves 
   expect(entriesOf(causes).map(({ title }) => title)).toEqual([
     '1 node ROLLBACK_FAILED: c.',
     '2 nodes UPDATE_FAILED: a, b.',
+  ]);
+});
+
+test('hides no node behind a machine that waits, or behind a failure with another reason', () => {
+  const pending = ListPendingMachinesResponse.fromPartial({ machines: [{ refusal: { identity: 'other' } }] });
+  const causes = ['TOKEN_EXHAUSTED', 'UNREACHABLE'].map((reason) => {
+    const each = group('PROVISIONING_FAILED', reason, 'APPROVAL_REQUIRED');
+    return { ...each, first: { ...each.first, reason } };
+  });
+  expect(entriesOf(causes, {}, { pending }).map(({ reason, topic }) => reason ?? topic)).toEqual([
+    'TOKEN_EXHAUSTED',
+    'UNREACHABLE',
+    'MACHINES',
   ]);
 });
 

@@ -55,15 +55,17 @@ export function attentionOf(status: GetStatusResponse, lists: Lists, view: View)
       .map((each) => rolloutEntry(each, take(groups, originsOf(each)))),
   ];
   const machines = waitingMachines(status, listed(lists.pending));
-  if (machines.length > 0) take(groups, ['APPROVAL_REQUIRED']);
-  const others = mergedByCode(groups);
-  entries.push(
-    ...others.filter(({ severity }) => severity !== 'INFO').map(groupEntry),
-    ...machinesEntry(machines),
+  const isListedMachine = ({ first, identities }: FindingGroup) =>
+    first?.origin === 'APPROVAL_REQUIRED' && identities.every((name) => machines.includes(name));
+  const others = [...groups].filter((group) => !isListedMachine(group));
+  const problems = merged(
+    others.filter(({ severity }) => severity !== 'INFO'),
+    ({ code, first }) => `${code} ${first?.reason}`,
   );
+  entries.push(...problems.map(groupEntry), ...machinesEntry(machines));
   return {
     entries: entries.sort((a, b) => Number(b.isSevere) - Number(a.isSevere)),
-    notes: others.filter(({ severity }) => severity === 'INFO'),
+    notes: merged(others.filter(({ severity }) => severity === 'INFO')),
   };
 }
 
@@ -87,17 +89,17 @@ export function describeGroup({ count, title, identities }: FindingGroup, suffix
 function take(groups: Set<FindingGroup>, origins: readonly string[]): FindingGroup[] {
   const taken = [...groups].filter(({ code, first }) => origins.includes(first?.origin ?? code));
   for (const group of taken) groups.delete(group);
-  return mergedByCode(taken);
+  return merged(taken);
 }
 
-function mergedByCode(groups: Iterable<FindingGroup>): FindingGroup[] {
-  const byCode = new Map<string, FindingGroup>();
+function merged(groups: readonly FindingGroup[], keyOf = ({ code }: FindingGroup) => code): FindingGroup[] {
+  const byKey = new Map<string, FindingGroup>();
   for (const group of groups) {
-    const other = byCode.get(group.code);
+    const other = byKey.get(keyOf(group));
     const identities = [...(other?.identities ?? []), ...group.identities];
-    byCode.set(group.code, { ...(other ?? group), count: group.count + (other?.count ?? 0), identities });
+    byKey.set(keyOf(group), { ...(other ?? group), count: group.count + (other?.count ?? 0), identities });
   }
-  return [...byCode.values()];
+  return [...byKey.values()];
 }
 
 /** An update that has stopped also leaves its other nodes outdated, and new machines fail with its profile. */
@@ -107,13 +109,18 @@ function originsOf({ id, operation, revision, servesFailedProfile }: Rollout): s
 }
 
 function withNodes(entry: Entry, groups: readonly FindingGroup[]): Entry {
-  return { ...entry, details: [...entry.details, ...groups.map((group) => sentence(describeGroup(group)))] };
+  const details = [...entry.details, ...groups.map((group) => sentence(describeGroup(group)))];
+  return { ...entry, details, isSevere: entry.isSevere || groups.some(isCritical) };
+}
+
+function isCritical(group: FindingGroup | undefined): boolean {
+  return group?.severity === 'CRITICAL';
 }
 
 function rolloutEntry(rollout: Rollout, groups: readonly FindingGroup[]): Entry {
   const { id, failed, servesFailedProfile, advice } = rollout;
   const hasFailed = failed > 0 || servesFailedProfile === true;
-  const failure = groups.find(({ first }) => first?.origin === id);
+  const failure = groups.find(isCritical) ?? groups.find(({ first }) => first?.origin === id);
   const { details, output } = firstCause(failure);
   return {
     topic: 'ROLLOUT',
@@ -127,16 +134,17 @@ function rolloutEntry(rollout: Rollout, groups: readonly FindingGroup[]): Entry 
     ].filter(Boolean),
     output,
     // A node whose workload may be down comes before the rollout.
-    advice: printable(joinSentences(failure?.severity === 'CRITICAL' ? failure.advice : '', advice)),
+    advice: printable(joinSentences(isCritical(failure) ? failure?.advice : '', advice)),
   };
 }
 
 function groupEntry(group: FindingGroup): Entry {
-  const { code, severity, advice } = group;
+  const { code, first, advice } = group;
   return {
     topic: 'NODES',
     code: printable(code),
-    isSevere: severity !== 'WARNING',
+    reason: first?.reason,
+    isSevere: isCritical(group),
     title: sentence(describeGroup(group)),
     ...firstCause(group),
     advice: printable(advice),

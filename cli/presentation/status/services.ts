@@ -29,6 +29,8 @@ export interface Entry {
   readonly topic: 'SERVICE' | 'NODES' | 'ROLLOUT' | 'MACHINES';
   /** The kind of the problem, the code of the finding or the ID of the rollout. */
   readonly code: string;
+  /** The reason of the nodes' failure, if they have one. */
+  readonly reason?: string | undefined;
   readonly isSevere: boolean;
   readonly title: string;
   readonly details: readonly string[];
@@ -62,6 +64,9 @@ const titles: Readonly<Record<string, string>> = {
   DISCOVERY_UNREACHABLE: 'Discovery is unreachable.',
   ENROLMENT_CLOSED: 'Enrolment is closed.',
   MEMBER_DOWN: 'A cluster member has a problem.',
+  MEMBERS_DIFFER: "The members' settings differ.",
+  JOIN_RULES_DIFFER: "The members' join rules differ.",
+  LEASE_LAPSED: 'A cluster member has lost its lease.',
   SIZE_LIMIT: 'The site is close to a limit on its size.',
   WEBHOOK_FAILING: 'A webhook is failing.',
   EVENTS_LOST: 'Events are not being stored.',
@@ -94,7 +99,7 @@ export function serviceEntries(
       advice: printable(problem?.advice ?? component.advice ?? checkLog),
     });
   }
-  const entries = [...pauseEntry(status.pause, view), ...problems.map(problemEntry), ...faults];
+  const entries = [...pauseEntry(status.pause, view), ...problemEntries(problems), ...faults];
   // A provisioner that is not ready usually has a problem that says why.
   if (status.ready || entries.some(({ code, isSevere }) => isSevere && code !== 'WEBHOOK_FAILING'))
     return entries;
@@ -120,7 +125,7 @@ function componentsOf(
   const profileLines = profilesLines(profiles, view);
   return [
     {
-      kinds: ['MEMBER_DOWN', 'MEMBERS_DIFFER'],
+      kinds: ['MEMBER_DOWN'],
       lines: clusterFaults(status),
       isDetailed: true,
       advice: 'Start the member or check its log. `slipway cluster` has the details.',
@@ -152,26 +157,34 @@ function componentsOf(
 }
 
 /** A member's problem is only a warning while every node has an owner. */
-function clusterFaults({ cluster }: GetStatusResponse): StyledText[] {
+function clusterFaults({ cluster, siteProblems }: GetStatusResponse): StyledText[] {
   if (cluster === undefined) return [];
   const members = cluster.members.flatMap((member): StyledText[] => {
-    const cause = problemOf(member);
+    // The site's problems include those of each member that has answered.
+    const cause = siteProblems && member.status ? undefined : problemOf(member);
     return cause === undefined ? [] : [{ text: `${printable(member.name)}: ${cause}`, style: 'busy' }];
   });
   return [...members, ...unownedNote(cluster).map((text): StyledText => ({ text, style: 'bad' }))];
 }
 
-function problemEntry({ kind, severity, message, members, advice }: SiteProblem): Entry {
-  const hasExpired = kind === 'CREDENTIAL_EXPIRY' && severity === 'CRITICAL';
-  const reporters = members.length > 0 ? ` (reported by ${printable(members.join(', '))})` : '';
-  return {
-    topic: 'SERVICE',
-    code: printable(kind),
-    isSevere: severity !== 'WARNING',
-    title: hasExpired ? 'A credential has expired.' : (titles[kind] ?? 'The site has a problem.'),
-    details: [sentence(summariseLines(message) + reporters)],
-    advice: printable(advice),
-  };
+/** Problems of one kind with one remedy share an entry, such as the secrets of a missing directory. */
+function problemEntries(mostSevereFirst: readonly SiteProblem[]): Entry[] {
+  const entries = new Map<string, Entry>();
+  for (const { kind, severity, message, members, advice } of mostSevereFirst) {
+    const hasExpired = kind === 'CREDENTIAL_EXPIRY' && severity === 'CRITICAL';
+    const reporters = members.length > 0 ? ` (reported by ${printable(members.join(', '))})` : '';
+    const entry = entries.get(kind + advice) ?? {
+      topic: 'SERVICE',
+      code: printable(kind),
+      isSevere: severity !== 'WARNING',
+      title: hasExpired ? 'A credential has expired.' : (titles[kind] ?? 'The site has a problem.'),
+      details: [],
+      advice: printable(advice),
+    };
+    const details = [...entry.details, sentence(summariseLines(message) + reporters)];
+    entries.set(kind + advice, { ...entry, details });
+  }
+  return [...entries.values()];
 }
 
 function pauseEntry(pause: PauseStatus | undefined, view: View): Entry[] {

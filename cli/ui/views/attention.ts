@@ -43,8 +43,10 @@ function bannerOf(entry: Entry): Banner {
 }
 
 /** The header has the button that ends a pause. */
-function linkOf({ topic, code }: Entry): Banner['link'] {
-  if (topic === 'NODES') return { label: 'View nodes', page: 'nodes', query: { finding: code } };
+function linkOf({ topic, code, reason }: Entry): Banner['link'] {
+  // The filter by reason applies only to provisioning.
+  const query = { finding: code, ...(code === 'PROVISIONING_FAILED' && reason && { reason }) };
+  if (topic === 'NODES') return { label: 'View nodes', page: 'nodes', query };
   if (topic === 'ROLLOUT') return { label: 'View rollout', page: 'rollout', query: { id: code } };
   if (topic === 'MACHINES' || code === 'ENROLMENT_CLOSED') return { label: 'Review', page: 'identities' };
   return code === 'PAUSED' ? undefined : { label: 'How to fix it', page: 'services' };

@@ -6,8 +6,7 @@ import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slip
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
-import { reasonsNote, retired } from '../../presentation/describe/failures.js';
-import { describeReason } from '../../presentation/describe/reasons.js';
+import { retired } from '../../presentation/describe/failures.js';
 import { problemOf } from '../../presentation/status/cluster.js';
 import { listed } from '../../presentation/status/extras.js';
 import { enumName } from '../../presentation/text/enum-name.js';
@@ -40,7 +39,6 @@ export function overviewOf(snapshot: Snapshot, view: View, allowActions = true):
   const { status, totals, webhooks } = snapshot;
   const { site, caller } = status;
   const isOperator = caller?.roles.includes('operator') ?? false;
-  const reasons = totals.reasons.filter(({ reason }) => reason !== retired);
   const health = listed(snapshot.health);
   const running = listed(snapshot.rollouts)?.rollouts.filter(({ endedAt }) => endedAt === undefined);
   return {
@@ -54,13 +52,7 @@ export function overviewOf(snapshot: Snapshot, view: View, allowActions = true):
     states: [...doneStates, ...activeStates, ...blockedStates].map(stateNameOf),
     progress: progressOf(snapshot, view),
     health: health === undefined ? null : fleetHealth(health, view),
-    failures: reasons.map(({ reason, count, advice }) => ({
-      reason: printable(reason),
-      count,
-      meaning: capitalise(describeReason(reason)) || printable(reason),
-      advice: advice && sentence(printable(advice)),
-    })),
-    failuresNote: reasonsNote({ ...totals, reasons }),
+    reasons: totals.reasons.filter(({ reason }) => reason !== retired).map(({ reason }) => printable(reason)),
     refused: refusedOf(snapshot, view),
     members: membersOf(status),
     status: statusSummary(status, listed(webhooks), view),

@@ -121,3 +121,10 @@ it.each<[Partial<NodeRecord>, RegExp]>([
   const { cause, details, advice } = first({ state: 'WAITING', ...over });
   expect([cause, details, advice].join(' ')).toMatch(text);
 });
+
+it('says that a refused machine no longer responds, and advises no edit for that', () => {
+  const run = { outcome: 'FAILED', reason: 'RPC_FAILED', message: 'connection reset' } as NodeRecord['run'];
+  const finding = first({ state: 'REFUSED', reason: 'NODE_REFUSED', message: 'not ours', run });
+  expect(finding).toMatchObject({ code: 'PROVISIONING_REFUSED', details: 'connection reset' });
+  expect(finding?.advice).toMatch(/^(?!.*profile).*slipway identity forget/);
+});

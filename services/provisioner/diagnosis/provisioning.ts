@@ -1,7 +1,7 @@
 // Detects the findings of a node that is not confirmed.
 
 import type { Advice } from '../../../shared/model/advice.js';
-import { findCause } from '../../../shared/model/causes.js';
+import { causes, findCause } from '../../../shared/model/causes.js';
 import { count } from '../../../shared/text.js';
 import {
   isRefusedNewcomer,
@@ -52,8 +52,9 @@ export function provisioningRefused(subject: Subject): Detected {
   const run = lastFinishedRun(record);
   if (run?.outcome !== 'FAILED')
     return { ...explain(subject, 'is not provisioned', reason, record.cause), details: message, reason };
-  const failure = explain(subject, 'was refused, and its last retry failed', run.reason);
-  return { ...failure, details: message, reason, advice: forgetIfGone };
+  // A record keeps the refusal only if the node has left before a new decision.
+  const advice = [causes.UNREACHABLE.remedy, forgetIfGone];
+  return { cause: 'was refused, and no longer responds', details: run.message, reason, advice };
 }
 
 export function issuerUnavailable({ record }: Subject): Detected {

@@ -200,7 +200,10 @@ const table = {
     title: 'with a dropped service that may still be running',
     meaning:
       'An update dropped a service from a managed node, and the hook that should stop it failed. Ends with a forced update, or when the profile has the service again',
-    advice: ['Stop the service on the node, whose log has the output of the hook', updates.retryWithForce],
+    advice: [
+      'Stop the service on the node, whose log has the output of the hook',
+      step('UPDATE', 'Then run "slipway update NAME --force" to clear this finding'),
+    ],
     detect: updates.serviceNotStopped,
   },
   CREDENTIALS_EXPIRING: {

@@ -36,6 +36,8 @@ const ttlMs = 500;
 /** Views must stay usable while discovery or the database hangs. They then use the previous state. */
 const maxWaitMs = 1_000;
 /** Discovery keeps no more for one reason. */
+/** A selection accepts the previous state for this long, so that a store that is always slow does not block it. */
+const maxAgeMs = 3_000;
 const maxClaims = 1_000;
 
 export class SiteWatch {
@@ -46,6 +48,8 @@ export class SiteWatch {
   #loading: Promise<unknown> | undefined;
   /** Monotonic milliseconds. */
   #startedAt = Number.NEGATIVE_INFINITY;
+  /** Monotonic milliseconds. Undefined unless the last refresh has succeeded. */
+  #loadedAt: number | undefined;
 
   constructor(options: SiteWatchOptions) {
     this.#options = options;
@@ -76,6 +80,12 @@ export class SiteWatch {
     return this.cached(staleElsewhere);
   }
 
+  /** False if the last refresh has failed, or one is slow, so that some findings can be missing. */
+  get isComplete(): boolean {
+    if (this.#loadedAt === undefined) return false;
+    return this.#loading === undefined || this.#options.clock.monotonic() - this.#loadedAt < maxAgeMs;
+  }
+
   /** Makes the next call of {@link current} refresh the state. */
   expire(): void {
     if (this.#loading === undefined) this.#startedAt = Number.NEGATIVE_INFINITY;
@@ -104,7 +114,10 @@ export class SiteWatch {
     if (this.#loading === undefined && clock.monotonic() - this.#startedAt >= ttlMs) {
       this.#startedAt = clock.monotonic();
       // The store logs its own outages.
-      this.#loading = Promise.allSettled([this.#loadRefusals(), this.#loadRollouts()]).then(() => {
+      this.#loading = Promise.allSettled([this.#loadRefusals(), this.#loadRollouts()]).then((results) => {
+        this.#loadedAt = results.every(({ status }) => status === 'fulfilled')
+          ? clock.monotonic()
+          : undefined;
         this.#loading = undefined;
       });
     }

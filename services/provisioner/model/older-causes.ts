@@ -1,5 +1,5 @@
 // Recovers the causes that releases before 0.6.0 gave only in their messages. It is applied where their reports, events and
-// records enter, and is the only code that interprets those sentences. Members of those releases still match them, so
+// records enter. Members of those releases still match them, so
 // current code writes the same ones.
 
 import {

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { quietSite } from '../../../test/support/diagnosis.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
@@ -82,4 +83,17 @@ test('does not block the readiness check with a long count', async () => {
   cache.clear();
   expect(cache.recent()).toBe(previous);
   expect(await reads()).toBe(5_200);
+});
+
+test('finishes a long count while nodes keep changing', async () => {
+  const { cache } = await countedFleet(12_000);
+  cache.clear();
+  let turns = 0;
+  const counting = cache.current().finally(() => (turns = Number.NaN));
+  for (; turns < 100; turns += 1) {
+    for (let at = 0; at < 12_000; at += 200) cache.invalidate(identity(`n${at}`));
+    await setImmediate();
+  }
+  expect(turns).toBeNaN();
+  expect((await counting).summary.cells).toMatchObject([{ count: 12_000 }]);
 });

@@ -21,7 +21,7 @@ interface Shard {
 }
 
 const shardSize = 200;
-/** The shards that are counted without yielding to the event loop. 100,000 nodes take half a second. */
+/** The shards that are counted without yielding to the event loop. */
 const shardsPerTurn = 25;
 /** Views count a fleet of up to this many nodes afresh. */
 const maxSmallFleet = 2_000;
@@ -34,6 +34,7 @@ export class HealthCache implements EventSink {
   readonly #dirty = new Set<Shard>();
   #shards: Shard[] = [];
   #total = mergeTallies([]);
+  #isMerged = true;
   #key: string | undefined;
   /** Monotonic milliseconds. */
   #expiresAt = 0;
@@ -64,27 +65,27 @@ export class HealthCache implements EventSink {
     site.expire();
     await site.current();
     if (records.size <= maxSmallFleet) this.clear();
-    while (this.#needsLongCount()) {
-      this.#count([...this.#dirty].slice(0, shardsPerTurn));
-      await setImmediate();
+    this.#resetIfExpired();
+    // Later changes are left to the next read, because a busy site would otherwise keep this one counting.
+    const dirty = [...this.#dirty];
+    for (let first = 0; first < dirty.length; first += shardsPerTurn) {
+      if (first > 0) await setImmediate();
+      this.#count(dirty.slice(first, first + shardsPerTurn));
     }
-    return this.#finish();
+    return this.#merge();
   }
 
   /** Uses the site's cached state, and blocks during a long count. */
   currentSync(): Tally {
     this.#resetIfExpired();
-    return this.#finish();
+    this.#count([...this.#dirty]);
+    return this.#merge();
   }
 
   /** Like {@link currentSync}, but leaves a long count to the next other read, and returns the previous one. */
   recent(): Tally {
-    return this.#needsLongCount() ? this.#total : this.#finish();
-  }
-
-  #needsLongCount(): boolean {
     this.#resetIfExpired();
-    return this.#dirty.size > shardsPerTurn;
+    return this.#dirty.size > shardsPerTurn ? this.#total : this.currentSync();
   }
 
   #resetIfExpired(): void {
@@ -97,7 +98,7 @@ export class HealthCache implements EventSink {
     this.#shardOf.clear();
     this.#dirty.clear();
     for (const { identity } of records.all()) this.#add(identity);
-    if (this.#shards.length === 0) this.#total = mergeTallies([]);
+    this.#isMerged = false;
   }
 
   #add(identity: Identity): void {
@@ -111,10 +112,11 @@ export class HealthCache implements EventSink {
     this.#dirty.add(shard);
   }
 
-  #finish(): Tally {
-    if (this.#dirty.size === 0) return this.#total;
-    this.#count([...this.#dirty]);
-    this.#total = mergeTallies(this.#shards.flatMap((shard) => shard.tally ?? []));
+  #merge(): Tally {
+    // These shards were added during the count.
+    this.#count(this.#shards.filter((shard) => shard.tally === undefined));
+    if (!this.#isMerged) this.#total = mergeTallies(this.#shards.flatMap((shard) => shard.tally ?? []));
+    this.#isMerged = true;
     return this.#total;
   }
 
@@ -122,9 +124,11 @@ export class HealthCache implements EventSink {
     const { records, site, clock } = this.#options;
     const diagnose = site.cached();
     for (const shard of shards) {
+      // A concurrent read may have counted it.
+      if (!this.#dirty.delete(shard)) continue;
       const found = shard.identities.flatMap((identity) => records.get(identity) ?? []);
       shard.tally = tally(found, diagnose, clock.now());
-      this.#dirty.delete(shard);
+      this.#isMerged = false;
     }
   }
 }

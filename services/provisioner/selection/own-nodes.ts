@@ -41,6 +41,8 @@ export interface Survey {
   readonly summary?: Summary | undefined;
   /** The owner's nodes that await an assessment, whether or not they match. Members before 0.6.0 omit it. */
   readonly unassessed?: number;
+  /** True if an input of the selection, such as the data file, is still being loaded. All nodes are then unassessed. */
+  readonly isLoading?: boolean;
   /** The nodes among `conditions` that are being checked, or whose new condition is not in the store yet. */
   readonly stale?: readonly Identity[];
   /** Why a flush failed. */
@@ -49,7 +51,7 @@ export interface Survey {
 
 export interface OwnNodesOptions {
   readonly records: Pick<NodeRecords, 'get' | 'all' | 'size' | 'partitions' | 'flush' | 'writeError'>;
-  readonly site: Pick<SiteWatch, 'current'>;
+  readonly site: Pick<SiteWatch, 'current' | 'isComplete'>;
   readonly profiles?: Pick<ProfileSource, 'current' | 'awaitReload'> | undefined;
   readonly health: Pick<HealthCache, 'current'>;
   readonly assessor?: () => { readonly unassessed: number; settle(): Promise<void> };
@@ -77,7 +79,11 @@ export async function surveyOwnNodes(
   const isEditLoaded = await awaitRecentEdit(options, { selection, page });
   const diagnose = await site.current();
   const matches = selectorOf(selection, diagnose, profiles?.current.data);
-  const survey = { ...emptySurvey(options, selection), ...(!isEditLoaded && { unassessed: records.size }) };
+  const isLoading = !isEditLoaded || (needsDiagnosis(selection) && !site.isComplete);
+  const survey = {
+    ...emptySurvey(options, selection),
+    ...(isLoading && { isLoading, unassessed: records.size }),
+  };
   if (page !== undefined)
     return { ...survey, records: pager.page(records, [selection, survey.partitions], page, matches) };
   return { ...survey, summary: await summariseInSlices([...records.all()], matches, diagnose, clock.now()) };

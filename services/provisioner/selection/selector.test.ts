@@ -1,15 +1,17 @@
 import { expect, it, vi } from 'vitest';
-import { watchOf } from '../../../test/support/diagnosis.js';
+import { quietSite, watchOf } from '../../../test/support/diagnosis.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { assessedSite, setOf } from '../../../test/support/harnesses/assessment-harness.js';
 import { nodeRecord } from '../../../test/support/node-records.js';
 import { oneProfile } from '../../../test/support/profiles.js';
 import { parseQuery } from '../api/cluster/surveys.js';
+import { SiteWatch } from '../diagnosis/site-watch.js';
+import type { NodeSelection } from '../model/node-selection.js';
 import { partitionCount } from '../model/partition.js';
 import { MemoryRecordStore } from '../store/local/memory-record-store.js';
 import { HealthCache } from './health-cache.js';
 import type { Query, Survey } from './own-nodes.js';
-import { NodeSelector, type PeerFailure } from './selector.js';
+import { type Completeness, NodeSelector, type PeerFailure } from './selector.js';
 
 const partitions = Array.from({ length: partitionCount }, (_, index) => index);
 const selection = { exclude: ['z'] };
@@ -140,4 +142,41 @@ it("asks the owners which listed nodes are being checked, until the store has th
   await owner.settle();
   expect([...(await selector.staleElsewhere(stored))]).toEqual(['a']);
   expect([...(await selector.staleElsewhere([...owner.records.all()]))]).toEqual([]);
+});
+
+it('reports a selection by finding as incomplete while the rollouts cannot be read, or are slow', async () => {
+  const clock = new FakeClock();
+  const loadRollouts = vi.fn(async () => quietSite);
+  const listRefusals = async () => ({ refusals: [], unavailable: [] }) as never;
+  const no = () => false;
+  const site = new SiteWatch({
+    listRefusals,
+    loadRollouts,
+    areProfilesInvalid: no,
+    isEnrolmentClosed: no,
+    isPaused: no,
+    clock,
+  });
+  const records = Object.assign(memberWith().records, { partitions });
+  const health = new HealthCache({ records, site, clock });
+  const selector = new NodeSelector({
+    records,
+    site,
+    health,
+    clock,
+    logPosition: () => ({ logId: '', sequence: 0 }),
+  });
+  const unassessed = async (filter: NodeSelection = { findings: ['UPDATE_MISSED'] }) => {
+    const completeness: Completeness = {};
+    await clock.advance(5_000);
+    await Promise.all([selector.list(filter, '', 10, completeness), clock.advance(2_000)]);
+    return completeness.unassessed;
+  };
+  expect(await unassessed()).toBeUndefined();
+  loadRollouts.mockRejectedValue(new Error('no database'));
+  expect([await unassessed(), await unassessed(selection)]).toEqual([1, undefined]);
+  loadRollouts.mockResolvedValue(quietSite);
+  expect(await unassessed()).toBeUndefined();
+  loadRollouts.mockReturnValue(new Promise(() => {}));
+  expect(await unassessed()).toBe(1);
 });

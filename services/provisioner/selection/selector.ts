@@ -183,7 +183,8 @@ export class NodeSelector {
       const error = whyUnreliable(found, query);
       if (error === undefined) {
         this.#checkProfiles(selection, found.surveys);
-        if (needsDiagnosis(selection)) Object.assign(completeness, completenessOf(found.surveys));
+        if (needsDiagnosis(selection) || found.surveys.some(({ isLoading }) => isLoading))
+          Object.assign(completeness, completenessOf(found.surveys));
         return found.surveys;
       }
       if (error.reason === 'MEMBER_TOO_OLD' || clock.monotonic() >= endsAt) throw error;

@@ -28,7 +28,7 @@ export interface Summary {
   readonly cells: readonly Cell[];
   /** One for each code. */
   readonly groups: readonly FindingGroup[];
-  /** One for each code and origin, without secondary findings. Members before 0.6.0 omit it. */
+  /** One for each code, reason and origin, without secondary findings. Members before 0.6.0 omit it. */
   readonly causes?: readonly FindingGroup[];
   /** The number of nodes for each of {@link expiryHorizonsMs}. */
   readonly expiring: readonly number[];
@@ -90,8 +90,8 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
   };
 }
 
-function causeKey({ code, origin = '' }: Finding): string {
-  return `${code} ${origin}`;
+function causeKey({ code, reason, origin = '' }: Finding): string {
+  return `${code} ${reason} ${origin}`;
 }
 
 function addGroup(groups: Map<string, FindingGroup>, key: string, added: FindingGroup): void {

@@ -77,7 +77,7 @@ export async function assessedSite(set: ProfileSet) {
     logId: () => state.logId,
   });
   const site = new SiteWatch({
-    listRefusals: () => Promise.reject(new Error('no discovery')),
+    listRefusals: async () => ({ refusals: [], unavailable: ['no discovery'] }) as never,
     loadRollouts: async () => quietSite,
     assessor: () => assessor,
     areProfilesInvalid: () => false,

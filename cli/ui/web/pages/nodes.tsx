@@ -62,7 +62,7 @@ export function NodesPage({ query, overview, onAction, onNotice }: NodesPageProp
   const total = data?.total ?? 0;
   const ask = onAction && ((prompt: Prompt) => onAction({ ...prompt, onDone: () => select(nothing) }));
   const states = (overview?.states ?? []).map(({ key, label }) => [key, label] as const);
-  const reasons = (overview?.failures ?? []).map(({ reason }) => [reason, reason] as const);
+  const reasons = (overview?.reasons ?? []).map((reason) => [reason, reason] as const);
   const size = sizeOf(selection);
   return (
     <>

@@ -1,4 +1,4 @@
-// The overview page: what needs attention, the fleet's health, progress, charts, failures, refused nodes and the provisioner's status.
+// The overview page: what needs attention, the fleet's health, progress, charts, refused nodes and the provisioner's status.
 
 import type { JSX } from 'preact';
 import type { Overview } from '../../protocol.js';
@@ -47,10 +47,7 @@ export function OverviewPage({ live, theme }: { readonly live: Live; readonly th
         <Chart title="Queue" series={queue} samples={samples} theme={theme} />
       </div>
       <div class="columns top-aligned">
-        <div class="stack">
-          <Failures failures={overview.failures} failuresNote={overview.failuresNote} />
-          <Refused refused={overview.refused} />
-        </div>
+        <Refused refused={overview.refused} />
         <div class="stack">
           <Members members={overview.members} />
           <Card title="Provisioner" aside={<a href={href('services')}>All services</a>}>
@@ -105,29 +102,6 @@ function FleetProgress({ progress }: Pick<Overview, 'progress'>): JSX.Element {
         {done < total && <span class="remaining" style={{ flexGrow: total - done }} />}
       </div>
     </section>
-  );
-}
-
-function Failures({ failures, failuresNote }: Pick<Overview, 'failures' | 'failuresNote'>): JSX.Element {
-  return (
-    <Card title="Failures by reason" aside={failuresNote !== '' && <span class="muted">{failuresNote}</span>}>
-      {failures.length === 0 && <Empty icon="check" title="No failed provisioning runs" />}
-      <ul class="items">
-        {failures.map(({ reason, count, meaning, advice }) => (
-          <li key={reason}>
-            <div class="item-head">
-              <strong>{meaning}</strong>
-              <a href={href('nodes', { reason })}>
-                {formatNumber(count)} {count === 1 ? 'node' : 'nodes'}
-              </a>
-            </div>
-            <p class="muted">
-              <code class="toned bad">{reason}</code> {advice}
-            </p>
-          </li>
-        ))}
-      </ul>
-    </Card>
   );
 }
 

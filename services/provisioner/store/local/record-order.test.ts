@@ -48,3 +48,13 @@ test('shows a new record on a repeated page, and in the next listing', () => {
   expect(after(last)[0]?.identity).toBe('n12a');
   expect(rest()).toHaveLength(101);
 });
+
+test('lists no earlier version of a record that does not match', () => {
+  const { put, after, rest } = listing(
+    { key: 'version', descending: false },
+    ({ version }) => version !== 'v6',
+  );
+  const second = after(after().at(-1));
+  put('n6', 'v5');
+  expect(rest(second.at(-1)).map(({ version }) => version)).not.toContain('v6');
+});

@@ -30,7 +30,7 @@ export class RecordPager {
   readonly #listings = new LRUCache<string, Listing>({ max: 16, ttl: 60_000, ttlAutopurge: true });
 
   /**
-   * Returns the next matching records. A record that is created after the second page can be missing.
+   * Returns the next matching records. A record that is created or starts to match after the second page can be missing.
    *
    * @param scope JSON data that identifies the records and the filter
    */
@@ -61,7 +61,8 @@ export class RecordPager {
       const latest = records.get(sorted.identity);
       if (latest === undefined || !matches(latest)) continue;
       // The next cursor comes from a listed record, so a record must keep the value by which it was sorted.
-      found.push(cursorOf(latest, order.key).value === cursor.value ? latest : sorted);
+      if (cursorOf(latest, order.key).value === cursor.value) found.push(latest);
+      else if (matches(sorted)) found.push(sorted);
     }
     return found;
   }

@@ -183,7 +183,7 @@ function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
     return `Fix or revert the profile${undo}, or repair the failed nodes and update them. ${failures}`;
   if (!needsFollowUp) return undefined;
   if (!canResume)
-    return 'The profiles have changed since. Run "slipway plan", which shows what is left to do';
+    return `The profiles have changed since rollout ${id}. Run "slipway plan", which shows what is left to do`;
   const resume = `run "slipway rollout resume ${id}" while the site is ready and not paused`;
   if (counts.FAILED > 0) return `${failures}. Fix their cause, then ${resume}`;
   return `To continue, ${resume}`;

@@ -1,7 +1,7 @@
 // The pure functions that move a rollout's nodes between untouched, open, absent and finished.
 
 import { printable } from '../../../../shared/telemetry/printable.js';
-import { clip, count, keepEnds } from '../../../../shared/text.js';
+import { count, keepEnds } from '../../../../shared/text.js';
 import { hasAbsentNodes, type NodeResult, type Rollout, type Stop, untouchedCount } from './rollout.js';
 
 export interface SelectedNode {
@@ -137,9 +137,7 @@ function withResult(
     .replaceAll('\t', ' ')
     .split(/[\r\n]+/)
     .map(printable);
-  const [summary = '', ...output] = clip(keepEnds(lines.join('\n'), maxMessageBytes), maxMessageBytes).split(
-    '\n',
-  );
+  const [summary = '', ...output] = keepEnds(lines.join('\n'), maxMessageBytes).split('\n');
   const node = { identity, result, reason, message: summary, output: output.join('\n') || undefined };
   const counts = { ...rollout.counts, [result]: rollout.counts[result] + 1 };
   return { ...rollout, counts, recent: [...rollout.recent, { node }] };

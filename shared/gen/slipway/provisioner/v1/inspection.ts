@@ -116,7 +116,7 @@ export interface ListProfileInputsResponse {
   nextPageToken: string;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
-  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`, or waits for a data file. */
   unassessed?: number | undefined;
 }
 

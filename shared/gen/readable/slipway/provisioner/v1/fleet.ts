@@ -432,7 +432,7 @@ export interface ListNodeRecordsResponse {
   position?:
     | LogPosition
     | undefined;
-  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`, or waits for a data file. */
   unassessed?: number | undefined;
 }
 
@@ -456,7 +456,7 @@ export interface GetFleetTotalsResponse {
     | undefined;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
-  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`, or waits for a data file. */
   unassessed?: number | undefined;
 }
 
@@ -494,7 +494,7 @@ export interface GetFleetHealthResponse {
   unassessed?:
     | number
     | undefined;
-  /** Like `findings`, but without secondary findings, and with one entry for each code and origin. */
+  /** Like `findings`, but without secondary findings, and with one entry for each code, reason and origin. */
   causes: FindingGroup[];
 }
 

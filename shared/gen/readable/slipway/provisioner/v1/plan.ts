@@ -190,6 +190,6 @@ export interface PlanNodesResponse {
   total?:
     | number
     | undefined;
-  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`. */
+  /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`, or waits for a data file. */
   unassessed?: number | undefined;
 }
