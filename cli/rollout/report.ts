@@ -144,7 +144,8 @@ export class RolloutReport {
     const filled = Math.floor((barWidth * finished) / nodes);
     const failures = this.#failures > 0 ? `, ${this.#failures} failed` : '';
     const bar = `[${'#'.repeat(filled)}${'-'.repeat(barWidth - filled)}]`;
-    return `${bar} ${finished}/${nodes}${failures}, batch ${this.#batch.number} of ${this.#batch.total}`;
+    const { number, total } = this.#batch;
+    return `${bar} ${finished}/${nodes}${failures}${total > 0 ? `, batch ${number} of ${total}` : ''}`;
   }
 }
 

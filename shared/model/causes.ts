@@ -329,7 +329,7 @@ const refusal: Cause = {
   meaning: 'SOURCE refuses it',
   remedy: [
     step('EDIT', 'If the node is yours, make SOURCE accept it'),
-    only('NEW', 'If it is not yours, investigate the machine at that address'),
+    only('NEW', 'If it is not yours, investigate its machine, whose address "slipway host NAME" shows'),
     only(
       'CONFIGURED',
       'While it is refused, it keeps its files, but its credentials will expire. If it is not yours, run "slipway identity retire NAME"',

@@ -65,6 +65,7 @@ export function rolloutTitle(rollout: Rollout): string {
 /** Returns a sentence, or an empty string. The provisioner's own messages name CLI flags and commands. */
 export function stopCause({ stopReason, stopMessage, maxFailures }: Rollout): string {
   if (stopReason === 'MAX_FAILURES') return `It reached its limit of ${counted(maxFailures, 'failure')}.`;
+  if (stopReason === 'PAUSED') return 'The site was paused at the time.';
   if (stopReason === 'PROFILES_CHANGED')
     return 'An edit has changed what the remaining nodes would receive, or cluster members have different profiles.';
   if (stopReason === 'SITE_UNAVAILABLE')

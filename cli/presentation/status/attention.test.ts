@@ -91,6 +91,21 @@ describe('one cause makes one entry', () => {
     ]);
   });
 
+  test('for two rollouts of one revision, and for the nodes that the same mistake blocks', () => {
+    const causes = [
+      group('UPDATE_FAILED', 'a', 'r1'),
+      group('UPDATE_FAILED', 'b', 'r2'),
+      group('UPDATE_BLOCKED', 'c'),
+    ];
+    const both = { rollouts: [{ ...failedUpdate, id: 'r2' }, failedUpdate] };
+    expect(entriesOf(causes, {}, { rollouts: both })).toMatchObject([
+      {
+        code: 'r2',
+        details: expect.arrayContaining(['2 nodes UPDATE_FAILED: a, b.', '1 node UPDATE_BLOCKED: c.']),
+      },
+    ]);
+  });
+
   test('for a lost discovery, which also makes the provisioner not ready', () => {
     const status = { ...problem('DISCOVERY_UNREACHABLE'), ready: false, discoveries: [{ connected: false }] };
     expect(entriesOf([], status)).toMatchObject([{ code: 'DISCOVERY_UNREACHABLE' }]);
@@ -125,7 +140,7 @@ describe('one cause makes one entry', () => {
       group('PROVISIONING_FAILED', 'n'),
     ];
     expect(entriesOf(causes, {}, { rollouts }).map(({ title }) => title)).toEqual([
-      'Update of 3 nodes has failed: 0 updated, 1 failed, 2 untouched.',
+      'Update of 3 nodes failed: 0 updated, 1 failed, 2 untouched.',
       '1 node UPDATE_FAILED: z.',
       '1 node PROVISIONING_FAILED: n.',
     ]);

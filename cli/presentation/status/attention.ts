@@ -18,6 +18,7 @@ import { examples, failedProfile, needsOperator } from '../describe/attention.js
 import { isDeliberateStop, rolloutTitle, stopCause, totalsOf } from '../describe/rollouts.js';
 import { printableLines } from '../text/multiline.js';
 import { sentence } from '../text/sentence.js';
+import { formatClock } from '../text/time.js';
 import type { View } from '../text/view.js';
 import { type Extra, listed } from './extras.js';
 import { type Entry, serviceEntries } from './services.js';
@@ -49,10 +50,13 @@ export function attentionOf(status: GetStatusResponse, lists: Lists, view: View)
   const entries = [
     ...serviceEntries(status, listed(lists.webhooks), view)
       .filter(({ code }) => !replaced.includes(code))
-      .map((entry) => withNodes(entry, take(groups, [entry.code]))),
-    ...(rollouts ?? [])
-      .filter(needsOperator)
-      .map((each) => rolloutEntry(each, take(groups, originsOf(each)))),
+      .map((entry) =>
+        withNodes(
+          entry,
+          take(groups, (group) => originOf(group) === entry.code),
+        ),
+      ),
+    ...rolloutEntries(rollouts ?? [], groups, view),
   ];
   const machines = waitingMachines(status, listed(lists.pending));
   const isListedMachine = ({ first, identities }: FindingGroup) =>
@@ -85,11 +89,15 @@ export function describeGroup({ count, title, identities }: FindingGroup, suffix
   return `${counted(count, 'node')} ${printable(title + suffix)}: ${examples(identities, count)}`;
 }
 
-/** Removes and returns the groups that have one of the origins. */
-function take(groups: Set<FindingGroup>, origins: readonly string[]): FindingGroup[] {
-  const taken = [...groups].filter(({ code, first }) => origins.includes(first?.origin ?? code));
+/** Removes and returns the selected groups. */
+function take(groups: Set<FindingGroup>, isSelected: (group: FindingGroup) => boolean): FindingGroup[] {
+  const taken = [...groups].filter(isSelected);
   for (const group of taken) groups.delete(group);
   return merged(taken);
+}
+
+function originOf({ code, first }: FindingGroup): string {
+  return first?.origin ?? code;
 }
 
 function merged(groups: readonly FindingGroup[], keyOf = ({ code }: FindingGroup) => code): FindingGroup[] {
@@ -100,6 +108,25 @@ function merged(groups: readonly FindingGroup[], keyOf = ({ code }: FindingGroup
     byKey.set(keyOf(group), { ...(other ?? group), count: group.count + (other?.count ?? 0), identities });
   }
   return [...byKey.values()];
+}
+
+/** Updates that have failed with the same revision share the entry of the latest one. */
+function rolloutEntries(newestFirst: readonly Rollout[], groups: Set<FindingGroup>, view: View): Entry[] {
+  const open = newestFirst.filter(needsOperator);
+  const causeOf = ({ id, revision, servesFailedProfile }: Rollout) => (servesFailedProfile && revision) || id;
+  return open.flatMap((rollout) => {
+    const related = open.filter((each) => causeOf(each) === causeOf(rollout));
+    if (related[0] !== rollout) return [];
+    const origins = related.flatMap(originsOf);
+    const own = take(groups, (group) => origins.includes(originOf(group)));
+    // A mistake in a template also blocks the updates of the other nodes.
+    const reasons = own.map(({ first }) => first?.reason);
+    const blocked = take(
+      groups,
+      ({ code, first }) => code === 'UPDATE_BLOCKED' && reasons.includes(first?.reason),
+    );
+    return rolloutEntry(rollout, [...own, ...blocked], view);
+  });
 }
 
 /** An update that has stopped also leaves its other nodes outdated, and new machines fail with its profile. */
@@ -117,16 +144,17 @@ function isCritical(group: FindingGroup | undefined): boolean {
   return group?.severity === 'CRITICAL';
 }
 
-function rolloutEntry(rollout: Rollout, groups: readonly FindingGroup[]): Entry {
-  const { id, failed, servesFailedProfile, advice } = rollout;
+function rolloutEntry(rollout: Rollout, groups: readonly FindingGroup[], view: View): Entry {
+  const { id, failed, servesFailedProfile, endedAt, advice } = rollout;
   const hasFailed = failed > 0 || servesFailedProfile === true;
   const failure = groups.find(isCritical) ?? groups.find(({ first }) => first?.origin === id);
   const { details, output } = firstCause(failure);
+  const when = endedAt === undefined ? '' : ` at ${formatClock(endedAt, view)}`;
   return {
     topic: 'ROLLOUT',
     code: id,
     isSevere: hasFailed || !isDeliberateStop(rollout),
-    title: `${rolloutTitle(rollout)} has ${hasFailed ? 'failed' : 'stopped'}: ${totalsOf(rollout)}.`,
+    title: `${rolloutTitle(rollout)} ${hasFailed ? 'failed' : 'stopped'}${when}: ${totalsOf(rollout)}.`,
     details: [
       servesFailedProfile ? failedProfile.title : stopCause(rollout),
       ...groups.map((group) => sentence(describeGroup(group))),

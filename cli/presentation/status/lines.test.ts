@@ -183,7 +183,7 @@ test('shows each finding with its cause and advice, a missing member, and a fail
   expect(text).toMatchInlineSnapshot(`
     "Site lab needs attention.
 
-    Update of 1 node has failed: 0 updated, 1 failed.
+    Update of 1 node failed: 0 updated, 1 failed.
       New machines still receive the failed profile.
       9 nodes failed an update: a and 8 more.
       a had an update fail.

@@ -58,7 +58,7 @@ const titles: Readonly<Record<string, string>> = {
   SIGNER_UNAVAILABLE: 'A credential is unusable.',
   FILE_INVALID: 'A credential file is invalid.',
   PROFILES_INVALID: 'The profiles are invalid.',
-  SECRET_MISSING: 'A secret is missing.',
+  SECRET_MISSING: 'A secret is missing or unusable.',
   NO_REVISION: 'No profiles are in use.',
   HELPER_FAILING: 'The helper fails for every node.',
   DISCOVERY_UNREACHABLE: 'Discovery is unreachable.',

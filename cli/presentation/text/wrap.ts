@@ -12,7 +12,11 @@ export function wrap(text: string, width: number | undefined): string[] {
   if (width === undefined) return [withNormalSpaces(text)];
   const lines: string[] = [];
   let line = '';
-  for (const word of text.split(' ')) {
+  // A command stays on one line if it fits, so that it can be copied.
+  const kept = text.replaceAll(/"slipway [^"]*"/g, (command) =>
+    command.length < width ? command.replaceAll(' ', nonBreakingSpace) : command,
+  );
+  for (const word of kept.split(' ')) {
     if (line !== '' && line.length + 1 + word.length > width) {
       lines.push(line);
       line = word;

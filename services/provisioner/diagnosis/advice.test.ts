@@ -128,3 +128,30 @@ it('says that a refused machine no longer responds, and advises no edit for that
   expect(finding).toMatchObject({ code: 'PROVISIONING_REFUSED', details: 'connection reset' });
   expect(finding?.advice).toMatch(/^(?!.*profile).*slipway identity forget/);
 });
+
+it.each([
+  ['web', /its profile defers it/, /remove defer/],
+  ['', /no profile matches it/, /^Add a profile/],
+])('explains why a configured node with the profile %j is deferred', (profile, cause, advice) => {
+  const assessment = { condition: 'UNKNOWN', reason: 'DEFERRED', isBlocked: true, inputs: { profile } };
+  const record = {
+    state: 'CONFIRMED',
+    confirmed: { runId: 'r', at: now },
+    checkIn: { at: now },
+    installation: { runId: 'r', credentials: [] },
+    assessment,
+  } as unknown as NodeRecord;
+  expect(first(record)).toMatchObject({
+    code: 'UPDATE_BLOCKED',
+    reason: 'DEFERRED',
+    cause: expect.stringMatching(cause),
+    advice: expect.stringMatching(advice),
+  });
+});
+
+it('points a machine that was approved during a pause to the pause', () => {
+  expect(first(deferred('APPROVAL_REQUIRED', 'ENROL'), { isPaused: true })).toMatchObject({
+    origin: 'PAUSED',
+    advice: expect.stringContaining('slipway resume'),
+  });
+});

@@ -4,7 +4,7 @@ import { findCause } from '../../../shared/model/causes.js';
 import { hasUncertainFiles } from '../model/failed-update.js';
 import type { Assessment } from '../model/node-record.js';
 import { refusalReason } from '../model/outcome.js';
-import { explain } from './circumstances.js';
+import { explain, plannedCause } from './circumstances.js';
 import { replacementOf } from './machines.js';
 import type { Detected, Subject } from './subject.js';
 
@@ -36,11 +36,12 @@ export function secretMissing(subject: Subject): Detected {
 }
 
 export function updateBlocked(subject: Subject): Detected {
-  const { isBlocked, isProfileLost, reason } = obstacleOf(subject) ?? {};
+  const { isBlocked, isProfileLost, reason, inputs } = obstacleOf(subject) ?? {};
   if (!isBlocked || isProfileLost || reason === refusalReason || reason === 'SECRET_MISSING')
     return undefined;
-  const { cause, remedy = [] } = explain(subject, 'cannot be updated', reason);
-  return { cause, reason, advice: [showMessage, remedy] };
+  const code = plannedCause(reason, inputs?.profile, subject.site.traits);
+  const { cause, remedy = [] } = explain(subject, 'cannot be updated', code);
+  return { cause, reason, advice: code === 'NO_PROFILE' ? remedy : [showMessage, remedy] };
 }
 
 export function conditionUnknown(subject: Subject): Detected {

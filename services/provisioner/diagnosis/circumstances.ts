@@ -31,6 +31,17 @@ function sourceOf(record: NodeRecord): Circumstances['source'] {
   return findCause(reason, cause)?.source;
 }
 
+/** Returns the cause of a plan's or an assessment's reason. They do not say what defers the node. */
+export function plannedCause(
+  reason: string | undefined,
+  profile: string | undefined,
+  traits: SiteTraits = {},
+): string | undefined {
+  if (reason !== 'DEFERRED') return reason;
+  if (profile) return 'PROFILE_DEFERRED';
+  return traits.hasHelper === false ? 'NO_PROFILE' : 'HELPER_DEFERRED';
+}
+
 /**
  * Returns a finding's cause, such as `could not be updated, because the helper timed out`, with its remedy.
  *

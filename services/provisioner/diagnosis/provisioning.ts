@@ -1,5 +1,6 @@
 // Detects the findings of a node that is not confirmed.
 
+import { pausedAdvice } from '../../../shared/grpc/obstacle.js';
 import type { Advice } from '../../../shared/model/advice.js';
 import { causes, findCause } from '../../../shared/model/causes.js';
 import { count } from '../../../shared/text.js';
@@ -73,7 +74,9 @@ export function enrolmentPending(subject: Subject): Detected {
     return { ...explain(subject, effect, machine.reason), nodeKey: machine.nodeKey, advice: [] };
   // The operator may have acted since the machine's last attempt.
   if (run.cause === 'APPROVAL_REQUIRED' || (run.cause === 'ENROLMENT_CLOSED' && !site.isEnrolmentClosed))
-    return { cause: effect, origin: 'APPROVAL_REQUIRED' };
+    return site.isPaused
+      ? { cause: effect, origin: 'PAUSED', advice: pausedAdvice }
+      : { cause: effect, origin: 'APPROVAL_REQUIRED' };
   const found = explain(subject, effect, run.cause);
   return { ...found, details: run.message, advice: found.remedy && [] };
 }

@@ -17,7 +17,7 @@ export const problemKinds = {
   PROFILES_INVALID: ['WARNING', 'Correct the files, and check them with `slipway profiles check`.'],
   SECRET_MISSING: [
     'WARNING',
-    'Provide the file. The provisioner reads it without a restart. `slipway plan` lists the configured nodes that need it.',
+    'Provide a file that the provisioner can read. No restart is needed. `slipway plan` lists the configured nodes that need it.',
   ],
   NO_REVISION: ['CRITICAL', 'Publish the profiles with `slipway apply`.'],
   HELPER_FAILING: [

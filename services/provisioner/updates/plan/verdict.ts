@@ -5,9 +5,10 @@ import { type Advice, renderAdvice } from '../../../../shared/model/advice.js';
 import { causes, findCause } from '../../../../shared/model/causes.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import { type LeftOutReason, whyLeftOut } from '../../../../shared/model/plan-selection.js';
-import { circumstancesOf } from '../../diagnosis/circumstances.js';
+import { circumstancesOf, plannedCause } from '../../diagnosis/circumstances.js';
 import type { Diagnose } from '../../diagnosis/diagnose.js';
 import { rules } from '../../diagnosis/rules.js';
+import type { SiteTraits } from '../../diagnosis/subject.js';
 import { currentFallback } from '../../model/agent-upgrade.js';
 import { configurationIdOf, type Delivery } from '../../model/delivery.js';
 import { reportedFiles } from '../../model/delivery-match.js';
@@ -184,7 +185,7 @@ export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanC
     ...modifiedFields,
     ...cloneField,
     leftOutReason: whyLeftOut({ ...verdict, modifiedCount }, context),
-    advice: renderAdvice(adviceOf(verdict, modifiedCount), {
+    advice: renderAdvice(adviceOf(verdict, modifiedCount, diagnosis.traits), {
       ...circumstancesOf(diagnosis.traits, record),
       ...(verdict.profile && { source: 'PROFILE' }),
     }),
@@ -206,7 +207,7 @@ function overridingVerdict(
   return mayBeReplaced ? unknown('REPLACEMENT_PENDING') : undefined;
 }
 
-function adviceOf({ result, reason = '' }: Verdict, modifiedCount: number): Advice {
-  if (result !== 'UNCHANGED') return findCause(reason)?.remedy ?? [];
+function adviceOf({ result, reason, profile }: Verdict, modifiedCount: number, traits?: SiteTraits): Advice {
+  if (result !== 'UNCHANGED') return findCause(plannedCause(reason, profile, traits))?.remedy ?? [];
   return modifiedCount > 0 ? rules.FILES_MODIFIED.advice : [];
 }

@@ -101,6 +101,15 @@ describe('a stopped rollout needs attention', () => {
     expect(await isStopped()).toBe(false);
   });
 
+  it('until any later one, once an edit has changed what its nodes would receive', async () => {
+    const { site, start, isStopped } = await failedUpdate();
+    site.revision = 'fixed';
+    site.fingerprint = 'profile.good..';
+    expect(await isStopped()).toBe(true);
+    await start('UPDATE', { identities: ['c'] });
+    expect(await isStopped()).toBe(false);
+  });
+
   it('for at most seven days', async () => {
     const { site, isStopped } = await failedUpdate();
     const later = site.clock.now() + 7 * 86_400_000;

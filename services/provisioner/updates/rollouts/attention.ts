@@ -107,9 +107,11 @@ export class RolloutAttention {
     const { store, clock } = this.#site;
     const { id, state, operation, stop, force, endedAt = 0 } = rollout;
     if (state !== 'STOPPED' || clock.now() - endedAt >= followUpMs) return false;
+    const successors = later.filter((each) => each.operation === operation);
+    if (successors.some(({ nodes }) => nodes >= untouchedCount(rollout))) return false;
     // After an edit, the new plan may select fewer nodes.
-    const minNodes = stop?.reason === 'PROFILES_CHANGED' ? 0 : untouchedCount(rollout);
-    if (later.some((each) => each.operation === operation && each.nodes >= minNodes)) return false;
+    if (successors.length > 0 && (stop?.reason === 'PROFILES_CHANGED' || !(await this.canResume(rollout))))
+      return false;
     const remaining = await this.#records(await store.identities(id, sampleOfRemaining(rollout)));
     if (operation !== 'UPDATE' || force) return remaining.some(({ retiredAt }) => retiredAt === undefined);
     return remaining.some((record) => record.state === 'CONFIRMED' && !hasCurrentProfile(record));

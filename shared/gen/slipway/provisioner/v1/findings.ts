@@ -73,8 +73,8 @@ export interface Finding {
     | boolean
     | undefined;
   /**
-   * Set if the cause can affect other nodes too: the kind of a SiteProblem, APPROVAL_REQUIRED, the ID of the rollout whose
-   * update failed, or the revision with which the node's provisioning failed.
+   * Set if the cause can affect other nodes too: the kind of a SiteProblem, APPROVAL_REQUIRED, PAUSED, the ID of the
+   * rollout whose update failed, or the revision with which the node's provisioning failed.
    */
   origin?: string | undefined;
 }
