@@ -69,7 +69,7 @@ test('the db machine gets its file and runs no hook', async () => {
 
 test('another name is refused', async () => {
   await site.waitFor('slipway why mail-1.slipway.test | grep -q "not in the inventory"');
-  expect(await site.run(block('slipway fleet'))).toMatch(/refused/i);
+  expect(await site.run(block('slipway fleet'))).toMatch(/mail-1\S* +inactive .*refuses it/);
   expect(await other.run('find /etc -path "/etc/slipway/node/*"')).toBe('');
 });
 
@@ -173,7 +173,7 @@ test('with no command run on it, the web machine gains a service, follows the si
 test('a broken profile is rolled back, slipway why names the service, and the printed command undoes it', async () => {
   await editProfiles('s/return/retrun/');
   const output = await site.run(`${apply} 2>&1 || echo "exit code $?"`);
-  expect(output).toMatch(/ACTIVATION_FAILED.*exit code 1$/s);
+  expect(output).toMatch(/ACTIVATION_FAILED.*retrun.*exit code 1$/s);
   expect(await site.run('slipway why web-1.slipway.test')).toMatch(/services\.nginx\.activate.*retrun/s);
   expect(await page()).toMatch(/is web-1/);
   const undo = new RegExp(block('slipway apply --revision').trim().replace('ID', '\\w+')).exec(output)?.[0];
