@@ -258,7 +258,6 @@ test("shows markup in a node's labels and in errors as text", async () => {
   });
   const injected = () => page.locator('main').locator('img, script, td b, .chip b').count();
 
-  await expectText(page.getByRole('row', { name: third })).toContain(markup);
   await page.getByRole('link', { name: label }).click();
   await names(page).toEqual(['labelled.example.net']);
   expect(await injected()).toBe(0);
@@ -266,7 +265,7 @@ test("shows markup in a node's labels and in errors as text", async () => {
   await expectText(region(page, 'Labels')).toContain(label);
   expect(await injected()).toBe(0);
 
-  for (const route of [`node?id=${third}`, 'events?type=failed-runs']) {
+  for (const route of ['', `node?id=${third}`, 'events?type=failed-runs']) {
     await page.goto(new URL(`#/${route}`, page.url()).href);
     await page.reload();
     await expectText(page.getByRole('main')).toContain(markup);

@@ -164,17 +164,17 @@ test('rolls out a plan, and leads from the overview to a stopped rollout, its no
   await button(page, 'Roll out to 4 nodes').click();
   await page.getByLabel('Nodes at once').fill('1');
   await button(page, 'Start rollout').click();
-  await expectText(region(page, 'Progress')).toBe('50% 1 updated, 1 failed, 2 untouched');
+  await expectText(region(page, 'Progress')).toBe('Failed 1 updated, 1 failed, 2 untouched');
   await expectText(region(page, 'Failures')).toContain(`${node(2)} Failed`);
   await button(page, 'Resume rollout').waitFor();
   await expectAccessible(page);
 
   await navigate(page, 'Overview');
-  await attention(page, 'A rollout stopped').waitFor();
+  await expectText(attention(page, 'Update of 4 nodes failed')).toContain(
+    `1 node failed an update: ${node(2)}`,
+  );
+  expect(await attention(page, 'failed an update').count()).toBe(1);
   await expectAccessible(page);
-  await attention(page, '1 node failed an update').getByRole('link').click();
-  await names(page).toEqual([node(2)]);
-  await navigate(page, 'Overview');
   await attention(page, 'A webhook is failing').getByRole('link').click();
   await expectText(page.locator('.banners')).toContain('What to do: Fix the receiver');
   await expectText(region(page, 'Webhooks')).toMatch(/cmdb .*HTTP 500.* Retrying/);
@@ -184,7 +184,7 @@ test('rolls out a plan, and leads from the overview to a stopped rollout, its no
   await expectText(page.getByRole('status')).toContain('HTTP 204');
 
   await navigate(page, 'Overview');
-  await attention(page, 'A rollout stopped').getByRole('link').click();
+  await attention(page, 'Update of 4 nodes failed').getByRole('link').click();
   await confirm(page, 'Resume rollout');
   await confirm(page, 'Stop');
   await expectText(page.locator('.title .badge')).toBe('Stopped');

@@ -106,6 +106,11 @@ describe('one cause makes one entry', () => {
     ]);
   });
 
+  test('for a full disk, with the events that it has lost', () => {
+    const [entry, ...others] = entriesOf([], { ...problem('STORE_UNWRITABLE'), log: { lost: 2n } });
+    expect([entry?.details, others]).toEqual([['why.', '2 events could not be written and are lost.'], []]);
+  });
+
   test('for a lost discovery, which also makes the provisioner not ready', () => {
     const status = { ...problem('DISCOVERY_UNREACHABLE'), ready: false, discoveries: [{ connected: false }] };
     expect(entriesOf([], status)).toMatchObject([{ code: 'DISCOVERY_UNREACHABLE' }]);

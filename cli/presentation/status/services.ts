@@ -44,8 +44,8 @@ interface Component {
   /** The first one names the fault. */
   readonly kinds: readonly [string, ...string[]];
   readonly lines: readonly StyledText[];
-  /** True if the lines say more than the problems of those kinds, and so replace them. */
-  readonly isDetailed?: true;
+  /** What the lines do to the message of such a problem. By default, they add nothing to it. */
+  readonly effect?: 'REPLACE' | 'ADD';
   /** Applies if the provisioner lists no such problem. */
   readonly advice?: string;
 }
@@ -82,24 +82,26 @@ export function serviceEntries(
   webhooks: ListWebhooksResponse | undefined,
   view: View,
 ): Entry[] {
-  let problems = status.siteProblems?.problems ?? [];
-  const faults: Entry[] = [];
-  for (const component of componentsOf(status, webhooks, view)) {
-    const lines = component.lines.filter(isHighlighted);
-    const problem = problems.find(({ kind }) => component.kinds.includes(kind));
-    if (lines.length === 0 || (problem !== undefined && !component.isDetailed)) continue;
-    problems = problems.filter(({ kind }) => !component.kinds.includes(kind));
-    const [code] = component.kinds;
-    faults.push({
-      topic: 'SERVICE',
-      code,
-      isSevere: lines.some(({ style }) => style === 'bad'),
-      title: titles[code] ?? '',
-      details: lines.map((line) => sentence(plainText(line))),
-      advice: printable(problem?.advice ?? component.advice ?? checkLog),
-    });
+  const { problems = [] } = status.siteProblems ?? {};
+  const entries = [...pauseEntry(status.pause, view), ...problemEntries(problems)];
+  for (const { kinds, lines, effect, advice = checkLog } of componentsOf(status, webhooks, view)) {
+    const faults = lines.filter(isHighlighted);
+    const isListed = problems.some(({ kind }) => kinds.includes(kind));
+    if (faults.length === 0 || (isListed && effect === undefined)) continue;
+    const details = faults.map((line) => sentence(plainText(line)));
+    const isSevere = faults.some(({ style }) => style === 'bad');
+    const problem = entries.find(({ code }) => kinds.includes(code));
+    if (problem === undefined) {
+      const [code] = kinds;
+      entries.push({ topic: 'SERVICE', code, isSevere, title: titles[code] ?? '', details, advice });
+    } else {
+      entries[entries.indexOf(problem)] = {
+        ...problem,
+        isSevere: problem.isSevere || isSevere,
+        details: effect === 'REPLACE' ? details : [...problem.details, ...details],
+      };
+    }
   }
-  const entries = [...pauseEntry(status.pause, view), ...problemEntries(problems), ...faults];
   // A provisioner that is not ready usually has a problem that says why.
   if (status.ready || entries.some(({ code, isSevere }) => isSevere && code !== 'WEBHOOK_FAILING'))
     return entries;
@@ -127,7 +129,7 @@ function componentsOf(
     {
       kinds: ['MEMBER_DOWN'],
       lines: clusterFaults(status),
-      isDetailed: true,
+      effect: 'REPLACE',
       advice: 'Start the member or check its log. `slipway cluster` has the details.',
     },
     {
@@ -136,16 +138,16 @@ function componentsOf(
       advice: 'Check the bindings, then run `slipway identity open`.',
     },
     profiles?.problem
-      ? { kinds: ['PROFILES_INVALID'], lines: profileLines, isDetailed: true }
+      ? { kinds: ['PROFILES_INVALID'], lines: profileLines, effect: 'REPLACE' }
       : { kinds: ['NO_REVISION'], lines: profileLines },
-    { kinds: ['HELPER_FAILING'], lines: [breakerLine(breaker, view)], isDetailed: true },
+    { kinds: ['HELPER_FAILING'], lines: [breakerLine(breaker, view)], effect: 'REPLACE' },
     { kinds: ['DISCOVERY_UNREACHABLE'], lines: discoveries.flatMap((each) => discoveryLines(each, view)) },
-    { kinds: ['EVENTS_LOST', 'STORE_UNWRITABLE'], lines: logLines(log) },
+    { kinds: ['EVENTS_LOST', 'STORE_UNWRITABLE'], lines: logLines(log), effect: 'ADD' },
     { kinds: ['QUEUE_FULL'], lines: [queueLine(queue)], advice: 'Increase queue_limit or workers.' },
     {
       kinds: ['WEBHOOK_FAILING'],
       lines: webhookLines(webhooks),
-      isDetailed: true,
+      effect: 'REPLACE',
       advice: 'Fix the receiver. If it rejects one event, run `slipway webhooks skip NAME`.',
     },
     ...credentials.map((each): Component => {
