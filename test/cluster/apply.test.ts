@@ -296,6 +296,8 @@ test('killing the command or its member leaves the old revision or the new one, 
     expect(marks).toContain(found);
     marks.splice(0, marks.indexOf(found));
     expect([read('one'), read('two')].map((text) => text.split(' ')[0])).toEqual([found, found]);
-    expect(await admin.run('profiles', 'check', join(exported, 'profiles.yaml'))).toContain(current);
+    expect(await admin.run('profiles', 'check', join(exported, 'profiles.yaml'), '--json')).toContain(
+      current,
+    );
   }
 });

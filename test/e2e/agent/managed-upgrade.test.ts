@@ -130,7 +130,7 @@ test(
     await expect
       .poll(() => node.plan())
       .toMatchObject({ changed: ['(agent release 1.1.0)'], modifiedPaths: [], repeatsFailure: true });
-    expect((await node.site.operator('why', identity)).stdout).toMatch(/It\s+has\s+the\s+new\s+files/);
+    expect((await node.site.operator('why', identity)).stdout).toMatch(/but\s+has\s+the\s+new\s+files/);
     expect(node.site.provisioner.output).not.toContain('update_confirmed');
     await node.edit({ agent_release: await node.release('1.1.1') });
     expect(await node.update()).toMatchObject({ code: 0 });
