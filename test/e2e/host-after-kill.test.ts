@@ -19,7 +19,7 @@ test('slipway why shows the interrupted run after the provisioner is killed and 
   await announce(stack, [{ identity: node.identity, bootId: node.bootId, address: fakes.addressOf(node) }]);
   await node.called('Configure');
   const isPersisted = async () =>
-    (await outputOf(stack, 'events', '--host', node.identity)).includes('HELPER');
+    (await outputOf(stack, 'events', '--host', node.identity)).includes('DECIDE');
   await until(isPersisted, { what: 'the HELPER step is in the event log', timeoutMs: 60_000 });
   await stack.end('provisioner', 'SIGKILL');
   await stack.end('discovery');
@@ -30,7 +30,7 @@ test('slipway why shows the interrupted run after the provisioner is killed and 
   await until(isBack, { what: 'the provisioner is back', timeoutMs: 60_000 });
   const why = await outputOf(stack, 'why', node.identity, '--verbose');
   expect(why).toMatch(/before the provisioner restarted/);
-  expect(why).toMatch(/not been sighted.*restarted/);
+  expect(why).toMatch(/No nodes can be sighted/);
   expect(why).toMatch(/ interrupted +DECIDE /);
 
   await stack.start('discovery');

@@ -10,7 +10,7 @@ import type { Detected, NameClaim, Occurrence, SiteState, Subject } from './subj
 /** Exceeds the check-in interval of 500,000 nodes, which is 83 minutes. */
 const maxSilenceMs = 2 * 3_600_000;
 /** A refused machine tries again at least once a minute. */
-const claimTtlMs = 3 * 60_000;
+export const claimTtlMs = 3 * 60_000;
 const conflictTtlMs = 2 * 3_600_000;
 /** Allows for the jitter of a check-in, and for a restart of the agent. */
 const lateCheckIn = { share: 1.25, graceMs: 10_000 };

@@ -6,6 +6,7 @@ import type { Identity } from '../../../shared/model/identity.js';
 import type { Refusal, RefusalList, RefusalQuery } from '../../../shared/refusals/recent-refusals.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { type Diagnose, diagnose } from './diagnose.js';
+import { claimTtlMs } from './machines.js';
 import type { NameClaim, SiteState, SiteTraits } from './subject.js';
 
 export interface RolloutState extends Pick<SiteState, 'missedUpdates' | 'queuedIn'> {
@@ -160,7 +161,11 @@ function claimsOf(newestFirst: readonly Refusal[]): Map<string, NameClaim> {
   for (const { reason, identity, source, nodeKey, firstAt, lastAt } of newestFirst) {
     if (reason !== 'KEY_MISMATCH') continue;
     const latest = claims.get(identity) ?? { source, nodeKey, firstAt, lastAt };
-    claims.set(identity, { ...latest, firstAt: Math.min(latest.firstAt, firstAt) });
+    // Only a machine with a node key can be approved, so it takes precedence while it keeps trying.
+    const isPreferred =
+      latest.nodeKey === undefined && latest.lastAt - lastAt < claimTtlMs && nodeKey !== undefined;
+    const claimant = isPreferred ? { source, nodeKey } : {};
+    claims.set(identity, { ...latest, ...claimant, firstAt: Math.min(latest.firstAt, firstAt) });
   }
   return claims;
 }
