@@ -4,7 +4,7 @@ import { NodeHealth } from '../../shared/gen/slipway/provisioner/v1/findings.js'
 import { NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 
 export interface MatchedNode extends Pick<NodeRecord, 'identity' | 'state' | 'health' | 'profile'> {
-  /** The cause of the most urgent finding. It is no reason for concern that a node is outdated or being checked. */
+  /** The cause of the most urgent finding, other than OUTDATED and BEING_CHECKED, which any change produces. */
   readonly cause?: string | undefined;
   readonly hasLocalEdits: boolean;
   readonly isCloned: boolean;

@@ -1,4 +1,4 @@
-// Names the user of this process. A service's messages reach people who run as another user.
+// Names the user of this process for error messages, because an operator usually runs as another user than the service.
 
 import { userInfo } from 'node:os';
 import { ignoreErrors } from '../errors.js';

@@ -2,11 +2,11 @@
 
 import { joinSentences } from '../text.js';
 
-/** What is known about the site and the node. A step that depends on an unknown property states its condition. */
+/** The known properties of the site and the node. A step that depends on an unknown property states its condition. */
 export interface Circumstances {
   readonly identity?: string | undefined;
   readonly nodeKey?: string | undefined;
-  /** What decides the node's configuration. */
+  /** The source of the node's configuration. */
   readonly source?: 'PROFILE' | 'HELPER' | undefined;
   readonly callsHome?: boolean | undefined;
   readonly isConfigured?: boolean;

@@ -1,4 +1,4 @@
-// The table of causes: what each code means, its remedy, and its effect on rollouts and renewals. The codes are stable,
+// The table of causes: each code's meaning, its remedy, and its effect on rollouts and renewals. The codes are stable,
 // because programs match on them. Run "npm run docs" after a change, to update the manual.
 
 import { type Advice, only, step } from './advice.js';
@@ -13,10 +13,10 @@ export interface Cause {
   readonly source?: 'PROFILE' | 'HELPER';
   /** The problem of the site that has this cause too. Views list the nodes under it. */
   readonly origin?: string;
-  /** What a run that is deferred for this cause waits for. */
+  /** The party or dependency for which the deferred run waits. */
   readonly deferredBy?: 'SOURCE' | 'NODE' | 'ENROLMENT' | 'SIGNER' | 'DOWNLOAD';
   /**
-   * What a rollout does with such an update. By default, it counts the failure towards its limit and attributes it to the
+   * The effect of such an update on its rollout, which by default counts the failure towards its limit and attributes it to the
    * content. COUNT does only the first, and EXEMPT neither. STOP leaves the node untouched.
    */
   readonly rollout?: 'COUNT' | 'EXEMPT' | 'RETRY' | 'RETRY_THEN_STOP' | 'STOP';

@@ -44,7 +44,7 @@ interface Component {
   /** The first one names the fault. */
   readonly kinds: readonly [string, ...string[]];
   readonly lines: readonly StyledText[];
-  /** What the lines do to the message of such a problem. By default, they add nothing to it. */
+  /** Whether the lines replace or follow the message of a listed problem. By default, they are omitted. */
   readonly effect?: 'REPLACE' | 'ADD';
   /** Applies if the provisioner lists no such problem. */
   readonly advice?: string;

@@ -31,7 +31,7 @@ function sourceOf(record: NodeRecord): Circumstances['source'] {
   return findCause(reason, cause)?.source;
 }
 
-/** Returns the cause of a plan's or an assessment's reason. They do not say what defers the node. */
+/** Returns the exact cause for the reason of a plan or an assessment, which report every deferral as DEFERRED. */
 export function plannedCause(
   reason: string | undefined,
   profile: string | undefined,

@@ -1,4 +1,4 @@
-// Recovers the causes that releases before 0.6.0 gave only in their messages. It is applied where their reports, events and
+// Recovers the causes that releases before 0.6.0 gave only in their messages. It is applied when their reports, events and
 // records enter. Members of those releases still match them, so
 // current code writes the same ones.
 

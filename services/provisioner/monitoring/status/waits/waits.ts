@@ -1,4 +1,4 @@
-// Computes what a host is waiting for, and until when. Its findings explain how it got there. All functions are pure.
+// Computes a host's waits, each with its cause and its deadline. All functions are pure.
 
 import { count } from '../../../../../shared/text.js';
 import { colon, formatSpan, formatTimestamp } from '../../../diagnosis/format.js';
