@@ -26,6 +26,9 @@ import { type Publishing, revisionService } from './api/revision-service.js';
 import { rolloutService } from './api/rollout-service.js';
 import { tokenService } from './api/token-service.js';
 import { webhookService } from './api/webhook-service.js';
+import type { RolloutAttention } from './changes/rollouts/attention.js';
+import { reportRollouts } from './changes/rollouts/metrics.js';
+import type { Rollouts } from './changes/rollouts/rollouts.js';
 import type { ProvisionerConfig } from './config.js';
 import { ProfileSource } from './configuration/profiles/profile-source.js';
 import { siteFeatures } from './configuration/profiles/warnings.js';
@@ -44,9 +47,6 @@ import { waitForDatabase } from './startup/wait-for-database.js';
 import { measureSite, watchProblems } from './startup/watch-problems.js';
 import { prepareDataDir } from './store/local/data-dir.js';
 import { storedDigestKey } from './updates/deliveries/digest-key.js';
-import type { RolloutAttention } from './updates/rollouts/attention.js';
-import { reportRollouts } from './updates/rollouts/metrics.js';
-import type { Rollouts } from './updates/rollouts/rollouts.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
 
 export interface ProvisionerApp extends App, AsyncDisposable {

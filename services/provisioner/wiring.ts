@@ -3,6 +3,7 @@
 
 import type { Identity } from '../../shared/model/identity.js';
 import type { Readiness } from '../../shared/telemetry/monitor.js';
+import type { RolloutSite } from './changes/rollouts/context.js';
 import { type FleetWork, soleWork } from './cluster/fleet-work.js';
 import type { MemberWork } from './cluster/membership.js';
 import type { ProvisionerConfig } from './config.js';
@@ -48,7 +49,6 @@ import type { SiteRefusals } from './transport/sightings/site-refusals.js';
 import type { CaApproval } from './updates/ca-approval.js';
 import type { StoredDeliveries } from './updates/deliveries/deliveries.js';
 import type { Planner } from './updates/plan/planner.js';
-import type { RolloutSite } from './updates/rollouts/context.js';
 import type { Updater } from './updates/updater.js';
 
 export type { Dependencies, Overrides };

@@ -23,6 +23,8 @@ export interface Fingerprint {
 export const noContent: Fingerprint = { source: 'profile', digest: '', kept: [], removed: [] };
 /** For a node that needs a secret which this member lacks. */
 export const withoutSecret: Fingerprint = { ...noContent, digest: 'secret-missing' };
+/** For a node whose profile defers it. */
+export const frozen: Fingerprint = { ...noContent, digest: 'frozen' };
 export const unknownHelperContent: Fingerprint = { ...noContent, source: 'helper' };
 export const failedDryRun: Fingerprint = { ...unknownHelperContent, digest: 'failed' };
 

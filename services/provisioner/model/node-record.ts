@@ -124,6 +124,8 @@ export interface Assessment {
   readonly reason?: string | undefined;
   /** True if an update would fail, be refused or be deferred. */
   readonly isBlocked?: true | undefined;
+  /** Set if the node's profile defers it. `message` is then the profile's reason. */
+  readonly isFrozen?: true | undefined;
   /** The node's failed update, if the site would now deliver other content. */
   readonly supersedes?: RunId | undefined;
   /** If undefined, every change of the site causes another evaluation. */

@@ -2,6 +2,10 @@
 // a `SpaceName` or a `SiteKey`, and these tables compile only with a row for each.
 
 import { z } from 'zod';
+import { chunkSchema, historySchema } from '../changes/revisions/revision-store.js';
+import { absencePageSchema, headSchema } from '../changes/rollouts/head-format.js';
+import { claimSchema, entriesSchema } from '../changes/rollouts/rollout.js';
+import { selectionPageSchema } from '../changes/rollouts/rollout-store.js';
 import { bindingSchema, tombstoneSchema } from '../identity/bindings/bindings.js';
 import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';
 import { tokenTimesSchema } from '../identity/bindings/token-uses.js';
@@ -10,13 +14,9 @@ import { approvalsSchema, laterApprovals } from '../model/ca-approvals.js';
 import { noLogId } from '../model/restored.js';
 import { announcedSchema } from '../monitoring/problems/announcer.js';
 import { revocationSchema } from '../operator/revocations.js';
-import { chunkSchema, historySchema } from '../publishing/revision-store.js';
 import type { KeyedRow } from '../store/keyed-rows.js';
 import { type SiteKey, type SpaceName, siteSpace } from '../store/keyed-store.js';
 import { deliveryEntrySchema } from '../updates/deliveries/delivery-entry.js';
-import { absencePageSchema, headSchema } from '../updates/rollouts/head-format.js';
-import { claimSchema, entriesSchema } from '../updates/rollouts/rollout.js';
-import { selectionPageSchema } from '../updates/rollouts/rollout-store.js';
 import { followsName, fromBackup, merged, reset, type SpaceRule } from './rules.js';
 
 const spaceRules: Readonly<Record<Exclude<SpaceName, typeof siteSpace>, SpaceRule>> = {

@@ -3,12 +3,12 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Publishing } from '../api/revision-service.js';
+import { PublishedOrigin } from '../changes/revisions/published-origin.js';
+import { Publisher, type PublisherOptions } from '../changes/revisions/publisher.js';
+import { RevisionStore } from '../changes/revisions/revision-store.js';
 import type { ProvisionerConfig } from '../config.js';
 import { ProfileSource } from '../configuration/profiles/profile-source.js';
 import { siteFeatures } from '../configuration/profiles/warnings.js';
-import { PublishedOrigin } from '../publishing/published-origin.js';
-import { Publisher, type PublisherOptions } from '../publishing/publisher.js';
-import { RevisionStore } from '../publishing/revision-store.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 
 export interface PublishedSite {

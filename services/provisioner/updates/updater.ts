@@ -20,13 +20,12 @@ import type { NodeRecord, RecordedUpdate } from '../model/node-record.js';
 import { installedRun, isOpen } from '../model/node-record.js';
 import type { CancelCause } from '../model/outcome.js';
 import type { RenewalSite } from '../model/renewal-cause.js';
+import { rolloutCaller } from '../model/rollout-caller.js';
 import { ControlError, refuseIfRetired } from '../operator/control-error.js';
 import type { Acknowledger } from './acknowledger.js';
 import type { InstallationTracker } from './installations/tracker.js';
 import { nextRenewal } from './renewals/next-renewal.js';
 import { RenewalPacer } from './renewals/renewal-pacer.js';
-import { rolloutCaller } from './rollouts/context.js';
-import type { LateFailures } from './rollouts/late-failures.js';
 import type { UpdateWorkerOptions } from './update-worker.js';
 import { UpdateWorker } from './update-worker.js';
 
@@ -36,7 +35,9 @@ export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | '
   readonly tracker: Pick<InstallationTracker, 'follow' | 'checkedIn'>;
   readonly acknowledger: Pick<Acknowledger, 'add' | 'close'>;
   readonly renewalSite: () => RenewalSite;
-  readonly lateFailures: Pick<LateFailures, 'count'>;
+  readonly lateFailures: {
+    count(identity: Identity, failure: ActivationFailure, lastUpdate?: RecordedUpdate): Promise<void>;
+  };
   /** Returns when the profiles last changed, in Unix milliseconds. */
   readonly profilesLoadedAt: () => number;
   /** The limit for updates, and separately for renewals. */

@@ -21,7 +21,7 @@ import { encodeDetails } from '../../../../shared/grpc/status-details.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
-import type { Publisher } from '../../publishing/publisher.js';
+import type { Publisher } from '../../changes/revisions/publisher.js';
 import type { NodeSelector } from '../../selection/selector.js';
 import type { Planner } from '../../updates/plan/planner.js';
 import { publishingOff, withRevisionErrors } from '../revision-service.js';

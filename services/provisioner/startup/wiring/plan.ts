@@ -1,9 +1,9 @@
 // Builds the planners of the revision in use and of candidates.
 
 import { productVersion } from '../../../../shared/telemetry/version.js';
+import { CandidatePacer } from '../../changes/revisions/candidate-pacer.js';
 import type { ProfileSet } from '../../configuration/profiles/profile-set.js';
 import type { SiteWatch } from '../../diagnosis/site-watch.js';
-import { CandidatePacer } from '../../publishing/candidate-pacer.js';
 import type { NodeSelector } from '../../selection/selector.js';
 import { type BasisOptions, BasisSource } from '../../updates/plan/basis.js';
 import { type PlannedCandidate, Planner, type PlannerOptions } from '../../updates/plan/planner.js';

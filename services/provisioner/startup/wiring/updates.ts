@@ -1,6 +1,10 @@
 // Builds the updater, the tracking of installations and rollouts, and the delivery of CA statements.
 
 import type { Identity } from '../../../../shared/model/identity.js';
+import type { RolloutSite } from '../../changes/rollouts/context.js';
+import { LateFailures } from '../../changes/rollouts/late-failures.js';
+import { PendingUpdates } from '../../changes/rollouts/pending-updates.js';
+import { RolloutStore } from '../../changes/rollouts/rollout-store.js';
 import { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { RenewalSite } from '../../model/renewal-cause.js';
 import type { UpdateChecks } from '../../run/run-context.js';
@@ -14,10 +18,6 @@ import { Inspector } from '../../updates/installations/inspector.js';
 import { InstallationTracker } from '../../updates/installations/tracker.js';
 import { recheckHelper } from '../../updates/plan/helper-change.js';
 import type { Planner } from '../../updates/plan/planner.js';
-import type { RolloutSite } from '../../updates/rollouts/context.js';
-import { LateFailures } from '../../updates/rollouts/late-failures.js';
-import { PendingUpdates } from '../../updates/rollouts/pending-updates.js';
-import { RolloutStore } from '../../updates/rollouts/rollout-store.js';
 import { CaDistribution } from '../../updates/site-ca/distribution.js';
 import { Updater } from '../../updates/updater.js';
 import type { Base } from './base.js';

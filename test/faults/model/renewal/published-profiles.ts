@@ -2,13 +2,13 @@
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
+import { PublishedOrigin } from '../../../../services/provisioner/changes/revisions/published-origin.js';
+import { RevisionStore } from '../../../../services/provisioner/changes/revisions/revision-store.js';
 import { loadBundle } from '../../../../services/provisioner/configuration/profiles/bundle.js';
 import {
   ProfileSource,
   type ProfileSourceOptions,
 } from '../../../../services/provisioner/configuration/profiles/profile-source.js';
-import { PublishedOrigin } from '../../../../services/provisioner/publishing/published-origin.js';
-import { RevisionStore } from '../../../../services/provisioner/publishing/revision-store.js';
 import type { KeyedStore } from '../../../../services/provisioner/store/keyed-store.js';
 import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import type { Simulation } from '../../simulation/simulation.js';

@@ -144,6 +144,8 @@ export const EventType = {
   ADDRESS_CHANGED: 37,
   /** NODE_CHANGED - The event's `node` has changed, and no other event has carried the change. Rate limited. */
   NODE_CHANGED: 38,
+  /** CHANGE_UNDONE - An admin or the provisioner went back to an earlier revision to undo a change. It follows PROFILES_PUBLISHED. */
+  CHANGE_UNDONE: 39,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -189,6 +191,7 @@ export namespace EventType {
   export type HOOK_OUTPUT_REQUEST = typeof EventType.HOOK_OUTPUT_REQUEST;
   export type ADDRESS_CHANGED = typeof EventType.ADDRESS_CHANGED;
   export type NODE_CHANGED = typeof EventType.NODE_CHANGED;
+  export type CHANGE_UNDONE = typeof EventType.CHANGE_UNDONE;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -630,6 +633,9 @@ export interface Event {
     | //
     /** For NODE_CHANGED. */
     { $case: "nodeChanged"; value: NodeChanged }
+    | //
+    /** Set if the type is CHANGE_UNDONE. */
+    { $case: "changeUndone"; value: ChangeUndone }
     | undefined;
 }
 
@@ -1122,6 +1128,25 @@ export interface ProfilesPublished {
   previousRevision: string;
   /** The git commit, as in Revision. It may be empty. */
   commit: string;
+  /**
+   * The ID of the change. If a member is killed just after it emits the event, another one repeats it with the same ID.
+   * Not set for PublishRevision.
+   */
+  change?: string | undefined;
+}
+
+/** A change was undone. */
+export interface ChangeUndone {
+  /** The admin who undid it or, for an automatic undo, who had applied it. */
+  by: string;
+  /** The ID of the change that was undone. */
+  change: string;
+  /** The ID of the undo, which is a change itself. A repeated event has the same one. */
+  undo: string;
+  /** The ID of the revision that is current again. */
+  revision: string;
+  /** True if the provisioner started the undo, because the change had `undo_on_failure`. */
+  automatic: boolean;
 }
 
 /** The provisioner signed a limited provisioning token for an admin. */
@@ -2210,6 +2235,9 @@ export const Event: MessageFns<Event> = {
       case "nodeChanged":
         NodeChanged.encode(message.details.value, writer.uint32(426).fork()).join();
         break;
+      case "changeUndone":
+        ChangeUndone.encode(message.details.value, writer.uint32(434).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2606,6 +2634,14 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "nodeChanged", value: NodeChanged.decode(reader, reader.uint32()) };
             continue;
           }
+          case 54: {
+            if (tag !== 434) {
+              break;
+            }
+
+            message.details = { $case: "changeUndone", value: ChangeUndone.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2863,6 +2899,12 @@ export const Event: MessageFns<Event> = {
       case "nodeChanged": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "nodeChanged", value: NodeChanged.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "changeUndone": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "changeUndone", value: ChangeUndone.fromPartial(object.details.value) };
         }
         break;
       }
@@ -5939,7 +5981,7 @@ export const BreakerClosed: MessageFns<BreakerClosed> = {
 };
 
 function createBaseProfilesPublished(): ProfilesPublished {
-  return { by: "", revision: "", previousRevision: "", commit: "" };
+  return { by: "", revision: "", previousRevision: "", commit: "", change: undefined };
 }
 
 export const ProfilesPublished: MessageFns<ProfilesPublished> = {
@@ -5955,6 +5997,9 @@ export const ProfilesPublished: MessageFns<ProfilesPublished> = {
     }
     if (message.commit !== undefined && message.commit !== "") {
       writer.uint32(34).string(message.commit);
+    }
+    if (message.change !== undefined) {
+      writer.uint32(42).string(message.change);
     }
     return writer;
   },
@@ -6004,6 +6049,14 @@ export const ProfilesPublished: MessageFns<ProfilesPublished> = {
             message.commit = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.change = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6025,6 +6078,110 @@ export const ProfilesPublished: MessageFns<ProfilesPublished> = {
     message.revision = object.revision ?? "";
     message.previousRevision = object.previousRevision ?? "";
     message.commit = object.commit ?? "";
+    message.change = object.change ?? undefined;
+    return message;
+  },
+};
+
+function createBaseChangeUndone(): ChangeUndone {
+  return { by: "", change: "", undo: "", revision: "", automatic: false };
+}
+
+export const ChangeUndone: MessageFns<ChangeUndone> = {
+  encode(message: ChangeUndone, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.by !== undefined && message.by !== "") {
+      writer.uint32(10).string(message.by);
+    }
+    if (message.change !== undefined && message.change !== "") {
+      writer.uint32(18).string(message.change);
+    }
+    if (message.undo !== undefined && message.undo !== "") {
+      writer.uint32(26).string(message.undo);
+    }
+    if (message.revision !== undefined && message.revision !== "") {
+      writer.uint32(34).string(message.revision);
+    }
+    if (message.automatic !== undefined && message.automatic !== false) {
+      writer.uint32(40).bool(message.automatic);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeUndone {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeUndone();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.change = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.undo = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.revision = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.automatic = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ChangeUndone>): ChangeUndone {
+    return ChangeUndone.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ChangeUndone>): ChangeUndone {
+    const message = createBaseChangeUndone();
+    message.by = object.by ?? "";
+    message.change = object.change ?? "";
+    message.undo = object.undo ?? "";
+    message.revision = object.revision ?? "";
+    message.automatic = object.automatic ?? false;
     return message;
   },
 };

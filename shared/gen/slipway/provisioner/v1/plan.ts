@@ -114,8 +114,8 @@ export interface NodePlan {
     | boolean
     | undefined;
   /**
-   * If `selected` is false: UNCHANGED, MODIFIED, REFUSED, PROFILE_LOST or SECRET_MISSING, or, if updates are not
-   * enabled, NOT_CHANGED.
+   * If `selected` is false: UNCHANGED, MODIFIED, REFUSED, PROFILE_LOST, SECRET_MISSING or FROZEN, or, if updates are
+   * not enabled, NOT_CHANGED.
    */
   leftOutReason: string;
   /** The human-readable next step for this result. Commands are in double quotes, with NAME for the node. May be empty. */
@@ -124,6 +124,11 @@ export interface NodePlan {
   findings: Finding[];
   /** True if the node's last update failed or was never answered, and this one could have the same content. */
   repeatsFailure: boolean;
+  /**
+   * In a candidate's plan: the paths that the current revision would change too, because an earlier change has not
+   * reached the node. Sorted.
+   */
+  earlierPaths: string[];
 }
 
 /**
@@ -233,6 +238,7 @@ function createBaseNodePlan(): NodePlan {
     advice: "",
     findings: [],
     repeatsFailure: false,
+    earlierPaths: [],
   };
 }
 
@@ -297,6 +303,9 @@ export const NodePlan: MessageFns<NodePlan> = {
     }
     if (message.repeatsFailure !== undefined && message.repeatsFailure !== false) {
       writer.uint32(160).bool(message.repeatsFailure);
+    }
+    for (const v of message.earlierPaths ?? []) {
+      writer.uint32(170).string(v!);
     }
     return writer;
   },
@@ -474,6 +483,14 @@ export const NodePlan: MessageFns<NodePlan> = {
             message.repeatsFailure = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.earlierPaths.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -515,6 +532,7 @@ export const NodePlan: MessageFns<NodePlan> = {
     message.advice = object.advice ?? "";
     message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
     message.repeatsFailure = object.repeatsFailure ?? false;
+    message.earlierPaths = object.earlierPaths?.map((e) => e) || [];
     return message;
   },
 };

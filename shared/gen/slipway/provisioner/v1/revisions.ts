@@ -24,6 +24,35 @@ export const protobufFileName = "slipway/provisioner/v1/revisions.proto";
 
 /** The API that publishes the profiles of a site, and lists their history. */
 
+/** The result of a change. It follows the change's rollout, also if that is resumed. */
+export const ChangeResult = {
+  /** UNSPECIFIED - Sent only by older provisioners. */
+  UNSPECIFIED: 0,
+  /** RUNNING - The change is selecting or updating its nodes. */
+  RUNNING: 1,
+  /** SUCCEEDED - Its rollout has updated at least one node, and has left none failed or unfinished. */
+  SUCCEEDED: 2,
+  /** FAILED - An update to its revision has failed. */
+  FAILED: 3,
+  /** INCOMPLETE - It stopped early, or some nodes were absent, but none has failed. */
+  INCOMPLETE: 4,
+  /** NO_UPDATES - It has updated no node, because none in its scope needed that. */
+  NO_UPDATES: 5,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type ChangeResult = typeof ChangeResult[keyof typeof ChangeResult];
+
+export namespace ChangeResult {
+  export type UNSPECIFIED = typeof ChangeResult.UNSPECIFIED;
+  export type RUNNING = typeof ChangeResult.RUNNING;
+  export type SUCCEEDED = typeof ChangeResult.SUCCEEDED;
+  export type FAILED = typeof ChangeResult.FAILED;
+  export type INCOMPLETE = typeof ChangeResult.INCOMPLETE;
+  export type NO_UPDATES = typeof ChangeResult.NO_UPDATES;
+  export type UNRECOGNIZED = typeof ChangeResult.UNRECOGNIZED;
+}
+
 /** One publication of a revision. */
 export interface Revision {
   /** A digest of the files. It does not depend on secrets. A revision that was published twice is listed twice. */
@@ -36,6 +65,16 @@ export interface Revision {
     | undefined;
   /** As in PublishRevisionRequest. */
   commit: string;
+  /** The ID of the change that published it. Not set by older provisioners. */
+  change?:
+    | string
+    | undefined;
+  /** That change's result. Not set by older provisioners. */
+  result?:
+    | ChangeResult
+    | undefined;
+  /** The ID of the undo that has withdrawn it. */
+  undoneBy?: string | undefined;
 }
 
 /** A profiles file with the templates, sources and data that it names. The limits are 10,000 files and 64 MiB in all. */
@@ -157,7 +196,15 @@ export interface PublishRevisionResponse {
 }
 
 function createBaseRevision(): Revision {
-  return { id: "", publishedBy: "", publishedAt: undefined, commit: "" };
+  return {
+    id: "",
+    publishedBy: "",
+    publishedAt: undefined,
+    commit: "",
+    change: undefined,
+    result: undefined,
+    undoneBy: undefined,
+  };
 }
 
 export const Revision: MessageFns<Revision> = {
@@ -173,6 +220,15 @@ export const Revision: MessageFns<Revision> = {
     }
     if (message.commit !== undefined && message.commit !== "") {
       writer.uint32(34).string(message.commit);
+    }
+    if (message.change !== undefined) {
+      writer.uint32(42).string(message.change);
+    }
+    if (message.result !== undefined) {
+      writer.uint32(48).int32(message.result);
+    }
+    if (message.undoneBy !== undefined) {
+      writer.uint32(58).string(message.undoneBy);
     }
     return writer;
   },
@@ -222,6 +278,30 @@ export const Revision: MessageFns<Revision> = {
             message.commit = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.change = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.result = reader.int32() as any;
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.undoneBy = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -243,6 +323,9 @@ export const Revision: MessageFns<Revision> = {
     message.publishedBy = object.publishedBy ?? "";
     message.publishedAt = object.publishedAt ?? undefined;
     message.commit = object.commit ?? "";
+    message.change = object.change ?? undefined;
+    message.result = object.result ?? undefined;
+    message.undoneBy = object.undoneBy ?? undefined;
     return message;
   },
 };

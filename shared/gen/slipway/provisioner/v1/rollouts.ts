@@ -37,8 +37,8 @@ export const RolloutOperation = {
   /** SHUTDOWN - ShutdownNode. A node succeeds when its agent has accepted the call. */
   SHUTDOWN: 4,
   /**
-   * UPDATE - UpdateNode. A node succeeds when its update is confirmed. Until one has, the nodes go one at a time, and any
-   * failure stops the rollout.
+   * UPDATE - UpdateNode. A node succeeds when its update is confirmed. Until a node of a profile has, that profile's nodes go one
+   * at a time, and any failure among them stops the rollout.
    */
   UPDATE: 5,
   UNRECOGNIZED: -1,
@@ -211,10 +211,18 @@ export interface Rollout {
     | boolean
     | undefined;
   /**
-   * Set by ListRollouts and GetRollout if an update to the current published revision has failed: the ID of the latest
-   * revision that has not failed on the same nodes. Unset if those nodes have the current one installed.
+   * Set by ListRollouts and GetRollout if the rollout has ended, and the published profiles still have its failed content:
+   * the ID of the latest revision that has worked on the failed nodes. Unset if there is none, or if going back cannot help.
    */
-  undoRevision?: string | undefined;
+  undoRevision?:
+    | string
+    | undefined;
+  /** The ID of the change that started the rollout. Set by ListRollouts and GetRollout. */
+  change?:
+    | string
+    | undefined;
+  /** Set together with `undo_revision`: the ID of the change to pass to ProposeUndo. */
+  undoChange?: string | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */
@@ -247,7 +255,7 @@ export interface RolloutNode {
   result: RolloutResult;
   /**
    * The reason of the request's error, of the record or of the update, or else TIMEOUT, NODE_BUSY, UNCHANGED,
-   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT, SUPERSEDED or NAME_GONE. It can be empty.
+   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT, SUPERSEDED, NAME_GONE or FROZEN. It can be empty.
    */
   reason: string;
   /** A human-readable message of at most 1,024 bytes. */
@@ -423,6 +431,8 @@ function createBaseRollout(): Rollout {
     advice: undefined,
     canResume: undefined,
     undoRevision: undefined,
+    change: undefined,
+    undoChange: undefined,
   };
 }
 
@@ -520,6 +530,12 @@ export const Rollout: MessageFns<Rollout> = {
     }
     if (message.undoRevision !== undefined) {
       writer.uint32(250).string(message.undoRevision);
+    }
+    if (message.change !== undefined) {
+      writer.uint32(258).string(message.change);
+    }
+    if (message.undoChange !== undefined) {
+      writer.uint32(266).string(message.undoChange);
     }
     return writer;
   },
@@ -785,6 +801,22 @@ export const Rollout: MessageFns<Rollout> = {
             message.undoRevision = reader.string();
             continue;
           }
+          case 32: {
+            if (tag !== 258) {
+              break;
+            }
+
+            message.change = reader.string();
+            continue;
+          }
+          case 33: {
+            if (tag !== 266) {
+              break;
+            }
+
+            message.undoChange = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -833,6 +865,8 @@ export const Rollout: MessageFns<Rollout> = {
     message.advice = object.advice ?? undefined;
     message.canResume = object.canResume ?? undefined;
     message.undoRevision = object.undoRevision ?? undefined;
+    message.change = object.change ?? undefined;
+    message.undoChange = object.undoChange ?? undefined;
     return message;
   },
 };

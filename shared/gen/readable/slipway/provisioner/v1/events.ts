@@ -124,6 +124,8 @@ export const EventType = {
   ADDRESS_CHANGED: "ADDRESS_CHANGED",
   /** NODE_CHANGED - The event's `node` has changed, and no other event has carried the change. Rate limited. */
   NODE_CHANGED: "NODE_CHANGED",
+  /** CHANGE_UNDONE - An admin or the provisioner went back to an earlier revision to undo a change. It follows PROFILES_PUBLISHED. */
+  CHANGE_UNDONE: "CHANGE_UNDONE",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -169,6 +171,7 @@ export namespace EventType {
   export type HOOK_OUTPUT_REQUEST = typeof EventType.HOOK_OUTPUT_REQUEST;
   export type ADDRESS_CHANGED = typeof EventType.ADDRESS_CHANGED;
   export type NODE_CHANGED = typeof EventType.NODE_CHANGED;
+  export type CHANGE_UNDONE = typeof EventType.CHANGE_UNDONE;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -641,7 +644,11 @@ export interface Event {
     | AddressChanged
     | undefined;
   /** For NODE_CHANGED. */
-  nodeChanged?: NodeChanged | undefined;
+  nodeChanged?:
+    | NodeChanged
+    | undefined;
+  /** Set if the type is CHANGE_UNDONE. */
+  changeUndone?: ChangeUndone | undefined;
 }
 
 /** The part of a node's record that an inventory needs. The fields have the meaning that they have in NodeRecord. */
@@ -1133,6 +1140,25 @@ export interface ProfilesPublished {
   previousRevision: string;
   /** The git commit, as in Revision. It may be empty. */
   commit: string;
+  /**
+   * The ID of the change. If a member is killed just after it emits the event, another one repeats it with the same ID.
+   * Not set for PublishRevision.
+   */
+  change?: string | undefined;
+}
+
+/** A change was undone. */
+export interface ChangeUndone {
+  /** The admin who undid it or, for an automatic undo, who had applied it. */
+  by: string;
+  /** The ID of the change that was undone. */
+  change: string;
+  /** The ID of the undo, which is a change itself. A repeated event has the same one. */
+  undo: string;
+  /** The ID of the revision that is current again. */
+  revision: string;
+  /** True if the provisioner started the undo, because the change had `undo_on_failure`. */
+  automatic: boolean;
 }
 
 /** The provisioner signed a limited provisioning token for an admin. */

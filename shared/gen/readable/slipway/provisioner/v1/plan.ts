@@ -97,8 +97,8 @@ export interface NodePlan {
     | boolean
     | undefined;
   /**
-   * If `selected` is false: UNCHANGED, MODIFIED, REFUSED, PROFILE_LOST or SECRET_MISSING, or, if updates are not
-   * enabled, NOT_CHANGED.
+   * If `selected` is false: UNCHANGED, MODIFIED, REFUSED, PROFILE_LOST, SECRET_MISSING or FROZEN, or, if updates are
+   * not enabled, NOT_CHANGED.
    */
   leftOutReason: string;
   /** The human-readable next step for this result. Commands are in double quotes, with NAME for the node. May be empty. */
@@ -107,6 +107,11 @@ export interface NodePlan {
   findings: Finding[];
   /** True if the node's last update failed or was never answered, and this one could have the same content. */
   repeatsFailure: boolean;
+  /**
+   * In a candidate's plan: the paths that the current revision would change too, because an earlier change has not
+   * reached the node. Sorted.
+   */
+  earlierPaths: string[];
 }
 
 /**

@@ -6,6 +6,35 @@ import type { PlanNodesResponse } from "./plan.js";
 
 /** The API that publishes the profiles of a site, and lists their history. */
 
+/** The result of a change. It follows the change's rollout, also if that is resumed. */
+export const ChangeResult = {
+  /** UNSPECIFIED - Sent only by older provisioners. */
+  UNSPECIFIED: "UNSPECIFIED",
+  /** RUNNING - The change is selecting or updating its nodes. */
+  RUNNING: "RUNNING",
+  /** SUCCEEDED - Its rollout has updated at least one node, and has left none failed or unfinished. */
+  SUCCEEDED: "SUCCEEDED",
+  /** FAILED - An update to its revision has failed. */
+  FAILED: "FAILED",
+  /** INCOMPLETE - It stopped early, or some nodes were absent, but none has failed. */
+  INCOMPLETE: "INCOMPLETE",
+  /** NO_UPDATES - It has updated no node, because none in its scope needed that. */
+  NO_UPDATES: "NO_UPDATES",
+  UNRECOGNIZED: "UNRECOGNIZED",
+} as const;
+
+export type ChangeResult = typeof ChangeResult[keyof typeof ChangeResult];
+
+export namespace ChangeResult {
+  export type UNSPECIFIED = typeof ChangeResult.UNSPECIFIED;
+  export type RUNNING = typeof ChangeResult.RUNNING;
+  export type SUCCEEDED = typeof ChangeResult.SUCCEEDED;
+  export type FAILED = typeof ChangeResult.FAILED;
+  export type INCOMPLETE = typeof ChangeResult.INCOMPLETE;
+  export type NO_UPDATES = typeof ChangeResult.NO_UPDATES;
+  export type UNRECOGNIZED = typeof ChangeResult.UNRECOGNIZED;
+}
+
 /** One publication of a revision. */
 export interface Revision {
   /** A digest of the files. It does not depend on secrets. A revision that was published twice is listed twice. */
@@ -18,6 +47,16 @@ export interface Revision {
     | undefined;
   /** As in PublishRevisionRequest. */
   commit: string;
+  /** The ID of the change that published it. Not set by older provisioners. */
+  change?:
+    | string
+    | undefined;
+  /** That change's result. Not set by older provisioners. */
+  result?:
+    | ChangeResult
+    | undefined;
+  /** The ID of the undo that has withdrawn it. */
+  undoneBy?: string | undefined;
 }
 
 /** A profiles file with the templates, sources and data that it names. The limits are 10,000 files and 64 MiB in all. */

@@ -19,8 +19,8 @@ export const RolloutOperation = {
   /** SHUTDOWN - ShutdownNode. A node succeeds when its agent has accepted the call. */
   SHUTDOWN: "SHUTDOWN",
   /**
-   * UPDATE - UpdateNode. A node succeeds when its update is confirmed. Until one has, the nodes go one at a time, and any
-   * failure stops the rollout.
+   * UPDATE - UpdateNode. A node succeeds when its update is confirmed. Until a node of a profile has, that profile's nodes go one
+   * at a time, and any failure among them stops the rollout.
    */
   UPDATE: "UPDATE",
   UNRECOGNIZED: "UNRECOGNIZED",
@@ -193,10 +193,18 @@ export interface Rollout {
     | boolean
     | undefined;
   /**
-   * Set by ListRollouts and GetRollout if an update to the current published revision has failed: the ID of the latest
-   * revision that has not failed on the same nodes. Unset if those nodes have the current one installed.
+   * Set by ListRollouts and GetRollout if the rollout has ended, and the published profiles still have its failed content:
+   * the ID of the latest revision that has worked on the failed nodes. Unset if there is none, or if going back cannot help.
    */
-  undoRevision?: string | undefined;
+  undoRevision?:
+    | string
+    | undefined;
+  /** The ID of the change that started the rollout. Set by ListRollouts and GetRollout. */
+  change?:
+    | string
+    | undefined;
+  /** Set together with `undo_revision`: the ID of the change to pass to ProposeUndo. */
+  undoChange?: string | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */
@@ -229,7 +237,7 @@ export interface RolloutNode {
   result: RolloutResult;
   /**
    * The reason of the request's error, of the record or of the update, or else TIMEOUT, NODE_BUSY, UNCHANGED,
-   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT, SUPERSEDED or NAME_GONE. It can be empty.
+   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT, SUPERSEDED, NAME_GONE or FROZEN. It can be empty.
    */
   reason: string;
   /** A human-readable message of at most 1,024 bytes. */

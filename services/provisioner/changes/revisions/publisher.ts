@@ -1,21 +1,21 @@
 // Validates candidates, keeps them for their review, and makes one current.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { TtlCache } from '../../../shared/async/ttl-cache.js';
-import { messageOf } from '../../../shared/errors.js';
-import { shortRevision, withoutSecrets } from '../../../shared/model/profiles-revision.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { PeerSettings } from '../cluster/peer-settings.js';
-import { type Bundle, loadBundle } from '../configuration/profiles/bundle.js';
-import type { ProfileSource } from '../configuration/profiles/profile-source.js';
-import type { SecretProblem } from '../configuration/profiles/secrets/secret-files.js';
-import type { SiteFeatures } from '../configuration/profiles/warnings.js';
-import type { EventSink } from '../model/event.js';
-import { isRestoredSince } from '../model/restored.js';
-import { ControlError } from '../operator/control-error.js';
-import { profilesChanged } from '../updates/rollouts/rollout.js';
-import type { Rollouts } from '../updates/rollouts/rollouts.js';
+import type { Clock } from '../../../../shared/async/clock.js';
+import { Semaphore } from '../../../../shared/async/semaphore.js';
+import { TtlCache } from '../../../../shared/async/ttl-cache.js';
+import { messageOf } from '../../../../shared/errors.js';
+import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { PeerSettings } from '../../cluster/peer-settings.js';
+import { type Bundle, loadBundle } from '../../configuration/profiles/bundle.js';
+import type { ProfileSource } from '../../configuration/profiles/profile-source.js';
+import type { SecretProblem } from '../../configuration/profiles/secrets/secret-files.js';
+import type { SiteFeatures } from '../../configuration/profiles/warnings.js';
+import type { EventSink } from '../../model/event.js';
+import { isRestoredSince } from '../../model/restored.js';
+import { ControlError } from '../../operator/control-error.js';
+import { profilesChanged } from '../rollouts/rollout.js';
+import type { Rollouts } from '../rollouts/rollouts.js';
 import { Candidate, type CandidateSite } from './candidate.js';
 import type { History, RevisionStore } from './revision-store.js';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { sleep } from '../../../shared/async/clock.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import type { HelperInput } from '../model/helper.js';
+import { sleep } from '../../../../shared/async/clock.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import type { HelperInput } from '../../model/helper.js';
 import { CandidatePacer } from './candidate-pacer.js';
 
 /** Returns when each of three evaluations began, each for another candidate. */

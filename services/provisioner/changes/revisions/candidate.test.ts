@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { assessedSite, setOf } from '../../../test/support/harnesses/assessment-harness.js';
-import { oneProfile } from '../../../test/support/profiles.js';
-import type { ProfileHelper } from '../configuration/profiles/profile-helper.js';
-import { Planner } from '../updates/plan/planner.js';
+import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
+import { oneProfile } from '../../../../test/support/profiles.js';
+import type { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
+import { Planner } from '../../updates/plan/planner.js';
 import { Candidate, type CandidateSite } from './candidate.js';
 
 const setWith = (content: string) =>

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it, vi } from 'vitest';
-import type { Bundle } from '../configuration/profiles/bundle.js';
-import { MemoryKeyedStore } from '../store/local/memory-keyed-store.js';
+import type { Bundle } from '../../configuration/profiles/bundle.js';
+import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
 import { DamagedRevisionError } from './archive.js';
 import { type History, RevisionStore } from './revision-store.js';
 

@@ -7,7 +7,7 @@ import type { Membership } from '../../cluster/membership.js';
 import type { EventSink } from '../../model/event.js';
 import type { MissedUpdate, NodeRecord } from '../../model/node-record.js';
 import type { PresenceProbe } from '../../transport/presence.js';
-import type { Evaluator } from '../plan/evaluator.js';
+import type { Evaluator } from '../../updates/plan/evaluator.js';
 import type { Rollout } from './rollout.js';
 import type { RolloutStore } from './rollout-store.js';
 
@@ -66,9 +66,4 @@ export interface RolloutContext extends RolloutSite {
   /** Aborted when the process stops. */
   readonly signal: AbortSignal;
   readonly log: Pick<Logger, 'info' | 'warn'>;
-}
-
-/** Returns the caller's name under which a rollout withdraws its own updates. */
-export function rolloutCaller(id: string): string {
-  return `rollout ${id}`;
 }

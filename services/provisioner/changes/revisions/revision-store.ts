@@ -3,9 +3,9 @@
 
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import type { Bundle } from '../configuration/profiles/bundle.js';
-import { noLogId } from '../model/restored.js';
-import { type KeyedStore, siteSpace } from '../store/keyed-store.js';
+import type { Bundle } from '../../configuration/profiles/bundle.js';
+import { noLogId } from '../../model/restored.js';
+import { type KeyedStore, siteSpace } from '../../store/keyed-store.js';
 import { DamagedRevisionError, packBundle, unpackBundle } from './archive.js';
 
 const publicationSchema = z.object({

@@ -1,17 +1,17 @@
 // Follows the current revision in the store, as the origin of a member's profiles.
 
-import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import { messageOf } from '../../../shared/errors.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { bundleSizes, loadBundle } from '../configuration/profiles/bundle.js';
-import { describeLoadError } from '../configuration/profiles/file-origin.js';
-import type { LoadedProfiles } from '../configuration/profiles/load.js';
-import type { ProfileOrigin, PublicationStatus } from '../configuration/profiles/profile-origin.js';
-import type { ProfileSize } from '../configuration/profiles/sizes.js';
-import type { SiteFeatures } from '../configuration/profiles/warnings.js';
-import { isRestoredSince } from '../model/restored.js';
+import { type Clock, waitAtMost } from '../../../../shared/async/clock.js';
+import { ConfigError } from '../../../../shared/config-error.js';
+import { messageOf } from '../../../../shared/errors.js';
+import { shortRevision } from '../../../../shared/model/profiles-revision.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { bundleSizes, loadBundle } from '../../configuration/profiles/bundle.js';
+import { describeLoadError } from '../../configuration/profiles/file-origin.js';
+import type { LoadedProfiles } from '../../configuration/profiles/load.js';
+import type { ProfileOrigin, PublicationStatus } from '../../configuration/profiles/profile-origin.js';
+import type { ProfileSize } from '../../configuration/profiles/sizes.js';
+import type { SiteFeatures } from '../../configuration/profiles/warnings.js';
+import { isRestoredSince } from '../../model/restored.js';
 import { DamagedRevisionError } from './archive.js';
 import type { History, Publication, RevisionStore } from './revision-store.js';
 

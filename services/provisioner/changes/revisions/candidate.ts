@@ -1,14 +1,14 @@
 // Predicts the effects of a revision that is not current: its plan, the nodes that it breaks and the rollouts that it outdates.
 
-import type { Bundle } from '../configuration/profiles/bundle.js';
-import type { ProfileSet } from '../configuration/profiles/profile-set.js';
-import type { NodeRecord } from '../model/node-record.js';
-import type { PlanEvaluation } from '../updates/plan/evaluator.js';
-import type { PlannedCandidate, Planner } from '../updates/plan/planner.js';
-import type { Verdict } from '../updates/plan/verdict.js';
-import type { RolloutSite } from '../updates/rollouts/context.js';
-import { checkProfiles } from '../updates/rollouts/planned.js';
-import { type Rollout, untouchedCount, untouchedPositions } from '../updates/rollouts/rollout.js';
+import type { Bundle } from '../../configuration/profiles/bundle.js';
+import type { ProfileSet } from '../../configuration/profiles/profile-set.js';
+import type { NodeRecord } from '../../model/node-record.js';
+import type { PlanEvaluation } from '../../updates/plan/evaluator.js';
+import type { PlannedCandidate, Planner } from '../../updates/plan/planner.js';
+import type { Verdict } from '../../updates/plan/verdict.js';
+import type { RolloutSite } from '../rollouts/context.js';
+import { checkProfiles } from '../rollouts/planned.js';
+import { type Rollout, untouchedCount, untouchedPositions } from '../rollouts/rollout.js';
 
 export interface CandidateSite {
   /** Plans with the current revision. */

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { systemClock } from '../../../shared/async/clock.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { oneProfile } from '../../../test/support/profiles.js';
-import { MemoryKeyedStore } from '../store/local/memory-keyed-store.js';
+import { systemClock } from '../../../../shared/async/clock.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import { oneProfile } from '../../../../test/support/profiles.js';
+import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
 import { PublishedOrigin } from './published-origin.js';
 import { RevisionStore } from './revision-store.js';
 
