@@ -19,6 +19,7 @@ const types = [
   EventType.ENROLMENT_OPENED,
   EventType.OPERATOR_REVOKED,
   EventType.PROFILES_PUBLISHED,
+  EventType.CHANGE_UNDONE,
   EventType.TOKEN_ISSUED,
   EventType.TOKEN_REVOKED,
   EventType.HOOK_OUTPUT_REQUEST,

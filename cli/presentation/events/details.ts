@@ -14,6 +14,7 @@ import {
   type UpdateStarted,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { shortChange } from '../../../shared/model/change-id.js';
 import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
@@ -113,10 +114,14 @@ export function describeEvent({ details, node }: Event, view: View): string {
       return printable(`${holder || 'a key'} revoked by ${by}: ${keyHash}`);
     }
     case 'profilesPublished': {
-      const { revision, commit, by } = details.value;
-      return printable(
-        `revision ${shortRevision(revision)}${commit && ` (commit ${shortCommit(commit)})`} by ${by}`,
-      );
+      const { revision, commit, by, change } = details.value;
+      const published = `revision ${shortRevision(revision)}${commit && ` (commit ${shortCommit(commit)})`} by ${by}`;
+      return printable(change ? `${published}, change ${shortChange(change)}` : published);
+    }
+    case 'changeUndone': {
+      const { change, revision, by, automatic } = details.value;
+      const how = automatic ? `of ${by} undone automatically` : `undone by ${by}`;
+      return printable(`change ${shortChange(change)} ${how}: back to revision ${shortRevision(revision)}`);
     }
     case 'tokenIssued':
     case 'tokenRevoked':

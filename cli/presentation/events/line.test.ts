@@ -205,6 +205,24 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     { $case: 'profilesPublished', value: { by: 'eve', revision: 'ab12', commit: 'cd34' } },
     'revision ab12 (commit cd34) by eve',
   ],
+  [
+    'PROFILES_PUBLISHED',
+    { $case: 'profilesPublished', value: { by: 'eve', revision: 'ab12', change: '01234567-89ab' } },
+    'revision ab12 by eve, change 01234567',
+  ],
+  [
+    'CHANGE_UNDONE',
+    { $case: 'changeUndone', value: { by: 'eve', change: '01234567-89ab', revision: 'ab12' } },
+    'change 01234567 undone by eve: back to revision ab12',
+  ],
+  [
+    'CHANGE_UNDONE',
+    {
+      $case: 'changeUndone',
+      value: { by: 'eve', change: '01234567-89ab', revision: 'ab12', automatic: true },
+    },
+    'change 01234567 of eve undone automatically: back to revision ab12',
+  ],
   ['TOKEN_ISSUED', { $case: 'tokenIssued', value: { by: 'eve', fingerprint: 'ab' } }, 'by eve: ab'],
   ['TOKEN_REVOKED', { $case: 'tokenRevoked', value: { by: 'eve', fingerprint: 'ab' } }, 'by eve: ab'],
   ['UPDATE_STARTED', { $case: 'updateStarted', value: { by: 'eve', force: true } }, 'update --force by eve'],

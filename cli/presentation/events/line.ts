@@ -87,6 +87,8 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.PAUSED:
     case EventType.RESUMED:
       return 'busy';
+    case EventType.CHANGE_UNDONE:
+      return details?.$case === 'changeUndone' && details.value.automatic ? 'bad' : 'busy';
     case EventType.UPDATE_FINISHED:
       return details?.$case === 'updateFinished' &&
         details.value.reason !== '' &&

@@ -191,8 +191,12 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
         value: { by: event.by, holder: event.holder, keyHash: event.keyHash },
       };
     case 'PROFILES_PUBLISHED': {
-      const { by, revision, previousRevision, commit } = event;
-      return { $case: 'profilesPublished', value: { by, revision, previousRevision, commit } };
+      const { by, revision, previousRevision, commit, change } = event;
+      return { $case: 'profilesPublished', value: { by, revision, previousRevision, commit, change } };
+    }
+    case 'CHANGE_UNDONE': {
+      const { by, change, undo, revision, automatic } = event;
+      return { $case: 'changeUndone', value: { by, change, undo, revision, automatic } };
     }
     case 'TOKEN_ISSUED':
       return { $case: 'tokenIssued', value: { by: event.by, fingerprint: event.fingerprint } };

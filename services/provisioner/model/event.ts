@@ -332,6 +332,19 @@ type EventDetails =
       readonly revision: string;
       readonly previousRevision: string;
       readonly commit: string;
+      /** The ID of the change; undefined for PublishRevision. */
+      readonly change?: string | undefined;
+    }
+  | {
+      readonly type: 'CHANGE_UNDONE';
+      /** For an automatic undo, the admin who had applied the change. */
+      readonly by: string;
+      /** The IDs of the change that was undone, and of its undo. */
+      readonly change: string;
+      readonly undo: string;
+      /** The revision that is current again. */
+      readonly revision: string;
+      readonly automatic: boolean;
     }
   | { readonly type: 'HOOK_OUTPUT_REQUEST'; readonly identity: Identity; readonly by: string }
   | { readonly type: 'TOKEN_ISSUED'; readonly by: string; readonly fingerprint: string }

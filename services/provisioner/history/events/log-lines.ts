@@ -1,5 +1,6 @@
 // Writes a log line for each provisioning event. Operators' scripts match the message texts and the field names.
 
+import { shortChange } from '../../../../shared/model/change-id.js';
 import { shortRevision } from '../../../../shared/model/profiles-revision.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
@@ -9,6 +10,7 @@ type LoggedEvent = Exclude<
   { type: 'OPERATOR_COMMAND' | 'ROLLOUT_COMMAND' | 'WEBHOOK_SKIPPED' }
 >;
 type EventType = LoggedEvent['type'];
+type Level = 'debug' | 'info' | 'warn' | 'error';
 
 /** Returns a sink that logs each event whose level is enabled. */
 export function logLines(log: Logger): EventSink {
@@ -22,14 +24,19 @@ export function logLines(log: Logger): EventSink {
         event.type === 'WEBHOOK_SKIPPED'
       )
         return;
-      const level =
-        event.type === 'UPDATE_FINISHED' && event.state === 'FAILED' ? 'warn' : levels[event.type];
+      const level = levelOf(event);
       if (log.isLevelEnabled(level)) log[level](fieldsOf(event, nameOf), messageOf(event));
     },
   };
 }
 
-const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> = {
+function levelOf(event: LoggedEvent): Level {
+  if (event.type === 'UPDATE_FINISHED' && event.state === 'FAILED') return 'warn';
+  if (event.type === 'CHANGE_UNDONE' && event.automatic) return 'warn';
+  return levels[event.type];
+}
+
+const levels: Readonly<Record<EventType, Level>> = {
   HOST_QUEUED: 'debug',
   HOST_DROPPED: 'warn',
   HOST_RELEASED: 'debug',
@@ -50,6 +57,7 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   ENROLMENT_OPENED: 'info',
   OPERATOR_REVOKED: 'info',
   PROFILES_PUBLISHED: 'info',
+  CHANGE_UNDONE: 'info',
   TOKEN_ISSUED: 'info',
   TOKEN_REVOKED: 'info',
   HOOK_OUTPUT_REQUEST: 'info',
@@ -107,6 +115,8 @@ function messageOf(event: LoggedEvent): string {
       return 'the key of an operator or a viewer was revoked';
     case 'PROFILES_PUBLISHED':
       return `revision ${shortRevision(event.revision)} of the profiles was published`;
+    case 'CHANGE_UNDONE':
+      return `change ${shortChange(event.change)} was undone${event.automatic ? ' automatically' : ''}`;
     case 'TOKEN_ISSUED':
       return 'a provisioning token was issued';
     case 'TOKEN_REVOKED':

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import type { CloudEvent } from './cloud-events.js';
 import { literal } from './slack-literal.js';
 import { Summary } from './slack-summary.js';
+import { defaultTypes, isNoteworthy } from './slack-topics.js';
 
 function summarise(events: readonly CloudEvent[], site = 'lab'): string {
   const summary = new Summary(site);
@@ -35,6 +36,16 @@ it('counts events by type and reason, and lists the latest group last', () => {
     '• Rollback failed, so the workload may be down: `b`. Message: `hook failed`',
     '• Provisioning resumed by `bob`',
     '• Provisioning paused by `ann`, 2 times. Latest message: `second`',
+  ]);
+});
+
+it('reports an undo by default, and says if it was automatic', () => {
+  const undone = { by: 'ann', change: '01234567-89ab', revision: 'ab12' };
+  const events = [event('changeUndone', undone), event('changeUndone', { ...undone, automatic: true })];
+  expect(defaultTypes).toContain('CHANGE_UNDONE');
+  expect(summarise(events.filter(isNoteworthy)).split('\n').slice(1)).toEqual([
+    '• Change undone by `ann`. Message: `change 01234567, back to revision ab12`',
+    '• A change failed and was undone automatically. Message: `change 01234567 of ann, back to revision ab12`',
   ]);
 });
 

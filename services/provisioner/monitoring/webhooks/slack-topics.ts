@@ -1,6 +1,8 @@
 // Describes an event for a chat room, and selects the events that a Slack webhook sends if it has no filter.
 
 import { isWithdrawn } from '../../../../shared/model/causes.js';
+import { shortChange } from '../../../../shared/model/change-id.js';
+import { shortRevision } from '../../../../shared/model/profiles-revision.js';
 import type { SiteProblem } from '../../model/problem.js';
 import type { CloudEvent } from './cloud-events.js';
 
@@ -17,7 +19,11 @@ export interface Topic {
 type Details = Readonly<
   Partial<Record<'outcome' | 'state' | 'action' | 'change' | 'reason' | 'by' | 'message', string>>
 > &
-  Partial<SiteProblem> & { readonly renewal?: boolean };
+  Partial<SiteProblem> & {
+    readonly renewal?: boolean;
+    readonly automatic?: boolean;
+    readonly revision?: string;
+  };
 
 /** Failures, and changes that affect the whole site. */
 export const defaultTypes = [
@@ -36,6 +42,7 @@ export const defaultTypes = [
   'PAUSED',
   'RESUMED',
   'ENROLMENT_OPENED',
+  'CHANGE_UNDONE',
 ] as const;
 
 /** Returns false for a run or an update that finished without a failure or a refusal, and for a duplicate. */
@@ -80,6 +87,7 @@ export function topicOf(event: CloudEvent): Topic {
   // The later lines of a message are a hook's output, which is too long for a chat room.
   const [firstLine = ''] = message.trim().split('\n', 1);
   if (event.type.startsWith('slipway.problem_')) return problemTopic(event.type, details, firstLine);
+  if (event.type === 'slipway.change_undone') return undoTopic(details);
   if (reason === 'ROLLBACK_FAILED')
     return { title: 'Rollback failed, so the workload may be down', reason: '', by, message: firstLine };
   const repeatsType = event.type === `slipway.${reason.toLowerCase()}`;
@@ -93,6 +101,13 @@ function problemTopic(type: string, details: Details, description: string): Topi
   const title = `${state} (${kind.toLowerCase().replaceAll(/[^a-z]/g, ' ')})`;
   const message = hasEnded ? '' : `${description.slice(0, 350)}. ${advice}`;
   return { title, reason: subject, by: '', message, maxLength: 500 };
+}
+
+function undoTopic({ change = '', revision = '', by = '', automatic }: Details): Topic {
+  const message = `change ${shortChange(change)}${automatic ? ` of ${by}` : ''}, back to revision ${shortRevision(revision)}`;
+  return automatic
+    ? { title: 'A change failed and was undone automatically', reason: '', by: '', message }
+    : { title: 'Change undone', reason: '', by, message };
 }
 
 function titleOf(type: string, { outcome, state, action, change, renewal }: Details): string {
