@@ -135,7 +135,7 @@ export function sampleEvents(
       change: '0a1b2c3d-0000-4000-8000-000000000001',
       undo: '4e5f6a7b-0000-4000-8000-000000000002',
       revision: 'fedcba9876543210',
-      automatic: false,
+      automatic: true,
     },
     TOKEN_ISSUED: { type: 'TOKEN_ISSUED', by: 'admin', fingerprint: 'cd'.repeat(32) },
     TOKEN_REVOKED: { type: 'TOKEN_REVOKED', by: 'admin', fingerprint: 'cd'.repeat(32) },

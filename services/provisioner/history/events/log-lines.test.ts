@@ -70,3 +70,11 @@ describe('the log of a run', () => {
     ]);
   });
 });
+
+it('logs an undo as a warning if it is automatic', () => {
+  const undos = [false, true].map((automatic) => event('CHANGE_UNDONE', { automatic }));
+  expect(logged('info', undos).map(({ level, msg }) => [level, msg])).toEqual([
+    ['info', 'change 0a1b2c3d was undone'],
+    ['warn', 'change 0a1b2c3d was undone automatically'],
+  ]);
+});
