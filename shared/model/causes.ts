@@ -17,15 +17,17 @@ export interface Cause {
   readonly deferredBy?: 'SOURCE' | 'NODE' | 'ENROLMENT' | 'SIGNER' | 'DOWNLOAD';
   /**
    * The effect of such an update on its rollout, which by default counts the failure towards its limit and attributes it to the
-   * content. COUNT does only the first, and EXEMPT neither. STOP leaves the node untouched.
+   * content. COUNT does only the first, and EXEMPT neither. STOP leaves the node untouched, and SKIP gives it the result SKIPPED.
    */
-  readonly rollout?: 'COUNT' | 'EXEMPT' | 'RETRY' | 'RETRY_THEN_STOP' | 'STOP';
+  readonly rollout?: 'COUNT' | 'EXEMPT' | 'RETRY' | 'RETRY_THEN_STOP' | 'STOP' | 'SKIP';
   /** WHOLE_NODE: the renewal of any credential would have failed. ON_NODE: the agent requests none for a while. */
   readonly renewal?: 'WHOLE_NODE' | 'ON_NODE';
   /** True if such a failed update or renewal lies with the site or an operator, not with the node. */
   readonly isWithdrawn?: true;
   /** True if the failure shows that the configuration reached the node. */
   readonly isAfterDelivery?: true;
+  /** True if the failure shows that the content is at fault, so that it may start an automatic undo. */
+  readonly provesFailure?: true;
   /** True if a machine that is switched off or deleted ends a run in this way. */
   readonly mayHaveLeft?: true;
   /** True if a change of the profiles ends the node's backoff. */
@@ -240,6 +242,7 @@ export const runFailures = {
       'EDIT',
       "Investigate why the node has that name. If it is legitimate, narrow tls.roles or cert_deny_list, request other names, or sign nodes' certificates with a CA that is not in tls.ca",
     ),
+    endsWithEdit: true,
   },
   KEY_INVALID: {
     meaning: 'SOURCE supplied an unusable private key',
@@ -247,6 +250,7 @@ export const runFailures = {
       'EDIT',
       'Convert the key (openssl rsa -traditional), enable features.jwt, or make SOURCE omit key',
     ),
+    endsWithEdit: true,
   },
   SERVER_CLAIMS_EXPIRED: {
     meaning: 'SOURCE gave an expiry time that has passed or is too close',
@@ -254,6 +258,7 @@ export const runFailures = {
       'EDIT',
       'Fix exp in SOURCE: a number below 1000000000 means seconds from now, and a larger one means Unix seconds',
     ),
+    endsWithEdit: true,
   },
   SIGNING_FAILED: {
     meaning: 'the server token or a certificate could not be signed',
@@ -264,6 +269,7 @@ export const runFailures = {
     meaning: 'its profile could not be rendered',
     remedy: step('EDIT_PROFILES', "Fix the template at the file and line in the message, or the node's data"),
     endsWithEdit: true,
+    provesFailure: true,
   },
   SECRET_MISSING: {
     meaning: 'a secret is missing or unusable',
@@ -280,6 +286,7 @@ export const runFailures = {
   EMPTY_CONFIGURATION: {
     meaning: 'SOURCE gave it no configuration',
     remedy: step('EDIT', 'Make SOURCE give the node a configuration, or defer it'),
+    endsWithEdit: true,
   },
   FENCE_AHEAD: {
     meaning: 'the node has a fence from a provisioner whose clock is far ahead',
@@ -291,6 +298,7 @@ export const runFailures = {
   PROVISIONING_ENABLED: {
     meaning: 'the configuration would leave the node in provisioning mode',
     remedy: step('EDIT', 'Make SOURCE set "plugin.choria.server.provision": "false"'),
+    endsWithEdit: true,
   },
   RESTARTED_UNCONFIGURED: {
     meaning: 'the node restarted but is still in provisioning mode',
@@ -308,6 +316,7 @@ export const upgradeFailures = {
       'EDIT',
       'Set upgrades_repository or upgrades_optional, or make SOURCE omit upgrade for such nodes',
     ),
+    endsWithEdit: true,
   },
   UPGRADE_RPC_FAILED: {
     meaning: 'the node failed to install the requested release',
@@ -357,6 +366,7 @@ export const recordFailures = {
     remedy: step('EDIT', "Fix or revert SOURCE, or fix the node's hooks"),
     renewal: 'ON_NODE',
     isAfterDelivery: true,
+    provesFailure: true,
   },
   ROLLBACK_FAILED: {
     meaning: 'the activation and its rollback failed',
@@ -366,6 +376,7 @@ export const recordFailures = {
     ],
     renewal: 'ON_NODE',
     isAfterDelivery: true,
+    provesFailure: true,
   },
   NODE_GONE: {
     meaning: 'the node stopped reporting',
@@ -379,6 +390,7 @@ export const deferrals = {
     meaning: 'its profile defers it',
     remedy: step('EDIT_PROFILES', 'When the node is to be configured, remove defer from its profile'),
     deferredBy: 'SOURCE',
+    endsWithEdit: true,
   },
   HELPER_DEFERRED: {
     meaning: 'the helper deferred it',
@@ -392,12 +404,14 @@ export const deferrals = {
     meaning: 'no profile matches it',
     remedy: step('EDIT_PROFILES', "Add a profile that matches the node, or correct a profile's match"),
     deferredBy: 'SOURCE',
+    endsWithEdit: true,
   },
   NO_REVISION: {
     meaning: 'no revision of the profiles is in use',
     remedy: 'Publish the profiles with "slipway apply"',
     origin: 'NO_REVISION',
     deferredBy: 'SOURCE',
+    endsWithEdit: true,
   },
   NODE_DEFERRED: {
     meaning: 'the node asked for a later attempt',
@@ -488,6 +502,12 @@ export const causes = {
   DEFERRED: {
     meaning: 'the run is deferred',
     remedy: step('EDIT', 'Check why SOURCE or the node defers the run'),
+  },
+  FROZEN: {
+    meaning: 'its profile freezes it',
+    remedy: step('EDIT_PROFILES', 'When the node is to be updated again, remove defer from its profile'),
+    rollout: 'SKIP',
+    isWithdrawn: true,
   },
   NOT_UPDATABLE: {
     meaning: 'the node cannot take this change as an update',

@@ -50,6 +50,8 @@ export function endingOf(result: NodeResult): Ending {
         kind: 'UNTOUCHED',
         stop: reason === profilesChanged.reason ? profilesChanged : { reason, message },
       };
+    case 'SKIP':
+      return { kind: 'RESULT', result: skipped(reason, message) };
     case 'EXEMPT':
       return { kind: 'RESULT', result, isExemptFromLimit: true };
     default:

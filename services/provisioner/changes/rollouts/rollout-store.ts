@@ -30,6 +30,7 @@ const heads = 'rollouts';
  *
  * - `ID/nodes/N`: the selected names
  * - `ID/fingerprints/N`: the plan fingerprints of those names
+ * - `ID/profiles/N`: the planned profiles of those names
  * - `ID/entries/N`: results that are no longer in the head
  * - `ID/absences/DIGEST`: absent nodes that do not fit in the head
  */
@@ -37,7 +38,7 @@ const pages = 'rollout-pages';
 /** Keyed by the node's name. Each value is a {@link Claim}. */
 const claims = 'rollout-claims';
 
-/** A page of names or of their fingerprints. */
+/** A page of names, or of their fingerprints or profiles. */
 export const selectionPageSchema = z.array(z.string());
 
 /** These sizes are part of the stored format. They keep each value below the store's limit. */
@@ -76,9 +77,10 @@ export class RolloutStore {
     rollout: Rollout,
     identities: readonly string[],
     fingerprints: readonly string[] = [],
+    profiles: readonly string[] = [],
   ): Promise<void> {
     await this.createHidden(rollout);
-    await this.addNodes(rollout.id, 0, identities, fingerprints);
+    await this.addNodes(rollout.id, 0, identities, fingerprints, profiles);
     await this.change(rollout.id, () => rollout);
   }
 
@@ -97,9 +99,10 @@ export class RolloutStore {
     offset: number,
     identities: readonly string[],
     fingerprints: readonly string[],
+    profiles: readonly string[] = [],
   ): Promise<boolean> {
     // The names come last, so that the last name shows that the part is complete.
-    for (const [kind, list] of Object.entries({ fingerprints, nodes: identities })) {
+    for (const [kind, list] of Object.entries({ fingerprints, profiles, nodes: identities })) {
       for (let first = 0; first < list.length; first += identitiesPerPage) {
         const key = `${id}/${kind}/${(offset + first) / identitiesPerPage}`;
         const page = list.slice(first, first + identitiesPerPage);
@@ -209,6 +212,11 @@ export class RolloutStore {
   /** Like {@link identities}, but returns an empty list if the rollout has no fingerprints. */
   fingerprints({ id, hasFingerprints }: Rollout, positions: readonly number[]): Promise<string[]> {
     return this.#itemsAt(`${id}/fingerprints`, hasFingerprints ? positions : []);
+  }
+
+  /** Like {@link identities}, but returns an empty list if the rollout has no planned profiles. */
+  profiles({ id, hasProfiles }: Rollout, positions: readonly number[]): Promise<string[]> {
+    return this.#itemsAt(`${id}/profiles`, hasProfiles ? positions : []);
   }
 
   /** Returns a node's fingerprint, which can be empty, or undefined if the rollout has not selected the node. */

@@ -41,6 +41,10 @@ export const rolloutSchema = z.object({
   allowRemoval: z.boolean().optional(),
   /** True if each page of the selection has a page of fingerprints. */
   hasFingerprints: z.boolean().optional(),
+  /** True if each page of the selection has a page of profiles. */
+  hasProfiles: z.boolean().optional(),
+  /** The ID of the change that has started the rollout. */
+  change: text.optional(),
   /** The store's ID at the start or the last resume. Another one shows that the store has gone back in time. */
   storeId: text.optional(),
   /** Until when an absent node receives the update. */
@@ -49,6 +53,8 @@ export const rolloutSchema = z.object({
   counts: z.record(result, number),
   /** The failures since the start or the last resume. */
   failures: number,
+  /** True if a node has failed while its profile was untried, since the start or the last resume. */
+  hasFirstNodeFailed: z.boolean().optional(),
   /** Marks the claims on the open nodes. It rises only while none is open. */
   batch: number,
   /** The batch of the latest entry, and how many of its nodes are still to begin. */

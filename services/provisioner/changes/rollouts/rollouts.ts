@@ -24,15 +24,19 @@ import { stopping } from './transitions.js';
 export interface RolloutRequest
   extends Pick<
     Rollout,
-    'operation' | 'batchSize' | 'maxFailures' | 'waitMs' | 'force' | 'revision' | 'allowRemoval'
+    'operation' | 'batchSize' | 'maxFailures' | 'waitMs' | 'force' | 'revision' | 'allowRemoval' | 'change'
   > {
+  /** A UUIDv7 that no rollout has. By default a new one is generated. */
+  readonly id?: string;
   readonly identities: readonly string[];
   /** In the order of `identities`. */
   readonly fingerprints?: readonly string[];
+  /** The planned profile of each node, in the order of `identities`. It is empty for the helper's nodes. */
+  readonly profiles?: readonly string[];
 }
 
 /** A part of a selection whose identities are in ascending order. */
-export interface RolloutPart extends RolloutRequest {
+export interface RolloutPart extends Omit<RolloutRequest, 'profiles' | 'change'> {
   /** Empty in the first part. */
   readonly id: string;
   readonly offset: number;
@@ -61,13 +65,18 @@ export class Rollouts {
   }
 
   async start(request: RolloutRequest, by: string): Promise<Rollout> {
-    const selection = new Map(
-      request.identities.map((identity, index) => [identity, request.fingerprints?.[index]]),
+    const indexes = new Map(request.identities.map((identity, index) => [identity, index]));
+    const identities = [...indexes.keys()].sort();
+    const sorted = (list: readonly string[] = []) =>
+      identities.flatMap((identity) => list[indexes.get(identity) ?? 0] ?? []);
+    const fingerprints = sorted(request.fingerprints);
+    const profiles = sorted(request.profiles);
+    const rollout = await this.#prepare(
+      { ...request, identities, fingerprints, profiles },
+      identities.length,
+      by,
     );
-    const identities = [...selection.keys()].sort();
-    const fingerprints = identities.flatMap((identity) => selection.get(identity) ?? []);
-    const rollout = await this.#prepare({ ...request, identities, fingerprints }, identities.length, by);
-    await this.#context.store.create(rollout, identities, fingerprints);
+    await this.#context.store.create(rollout, identities, fingerprints, profiles);
     this.#audit('START', rollout, by);
     this.#drive(rollout.id, true);
     return rollout;
@@ -127,7 +136,7 @@ export class Rollouts {
 
   /** Returns a new rollout if it may run. The request has at least its first node. */
   async #prepare(
-    { identities, fingerprints = [], ...request }: RolloutRequest,
+    { id = v7(), identities, fingerprints = [], profiles = [], ...request }: RolloutRequest,
     nodes: number,
     by: string,
   ): Promise<Rollout> {
@@ -140,7 +149,7 @@ export class Rollouts {
     const revision = isUpdate ? request.revision || this.#context.revision() : '';
     const rollout: Rollout = {
       ...request,
-      id: v7(),
+      id,
       state: 'RUNNING',
       driver: membership.self.instance,
       startedBy: by,
@@ -148,6 +157,7 @@ export class Rollouts {
       resumedBy: '',
       revision,
       hasFingerprints: fingerprints.length > 0,
+      hasProfiles: profiles.length > 0,
       storeId: this.#context.storeId(),
       catchUpUntil: isUpdate && catchUpMs > 0 ? clock.now() + catchUpMs : undefined,
       nodes,
@@ -195,6 +205,7 @@ export class Rollouts {
       driver: membership.self.instance,
       resumedBy: by,
       failures: 0,
+      hasFirstNodeFailed: undefined,
       stop: undefined,
       endedAt: undefined,
     };

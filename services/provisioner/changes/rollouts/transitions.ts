@@ -96,10 +96,10 @@ function withFailure(rollout: Rollout): Rollout {
   return draining(failing, failureStop(failing));
 }
 
-/** Returns the reason to stop if too many nodes have failed. */
+/** Returns the reason to stop if too many nodes have failed, also if the rollout has ended without a `stop`. */
 export function failureStop(rollout: Rollout): Stop | undefined {
   const { failures, maxFailures } = rollout;
-  if (failures > 0 && needsFirstNode(rollout))
+  if (rollout.hasFirstNodeFailed || (failures > 0 && needsFirstNode(rollout)))
     return { reason: 'FIRST_NODE_FAILED', message: 'the update failed on its first node' };
   const message = `${count(failures, 'node')} failed (--max-failures ${maxFailures})`;
   return failures < maxFailures ? undefined : { reason: 'MAX_FAILURES', message };
