@@ -25,6 +25,10 @@ export interface FollowOptions {
   readonly json?: true | undefined;
   /** Stops the rollout when it is aborted. */
   readonly interrupt?: AbortSignal;
+  /** Replaces StopRollout as the effect of `interrupt`. */
+  readonly stop?: () => Promise<unknown>;
+  /** Ends the following when it is aborted, and leaves the rollout running. */
+  readonly leave?: AbortSignal;
   /** Shows the rollout as it is now, without waiting for its end. */
   readonly once?: boolean;
   /** The command line that started the rollout. */
@@ -35,7 +39,17 @@ export interface FollowOptions {
   readonly extra?: object;
 }
 
-const pollIntervalMs = 200;
+interface UndoDecision {
+  /** Omits the advice, which applies only while the rollout's content is served. */
+  readonly isUndone?: boolean;
+  /** As in Change. */
+  readonly undoDeclined?: string;
+}
+
+/** The result of --json. */
+export type RolloutDocument = Readonly<Record<string, unknown>> & { readonly results?: readonly object[] };
+
+export const pollIntervalMs = 200;
 /** After this long without progress, the report prints the reason for the wait. */
 const stalledMs = 5_000;
 const unreachableReasons = ['STOPPING', 'NO_OWNER'];
@@ -70,19 +84,19 @@ export function interruptOf(terminal: Terminal): AbortSignal {
 }
 
 /** Prints the ID of a rollout that the command does not follow. */
-export function printDetached(
-  rollout: Rollout,
-  json: true | undefined,
-  terminal: Terminal,
-  extra: object = {},
-): void {
-  const { id } = rollout;
-  terminal.out(
-    json
-      ? jsonDocument({ operation: operationOf(rollout), dryRun: false, id, state: 'RUNNING', ...extra })
-      : `${id}\n`,
-  );
-  terminal.err(`To follow the rollout, run: slipway rollout show ${id} --follow\n`);
+export function printDetached(rollout: Rollout, json: true | undefined, terminal: Terminal): void {
+  terminal.out(json ? jsonDocument(detachedDocument(rollout)) : `${rollout.id}\n`);
+  terminal.err(followAdvice(rollout.id));
+}
+
+/** Returns the JSON document of a rollout that the command does not follow. */
+export function detachedDocument(rollout: Rollout): RolloutDocument {
+  return { operation: operationOf(rollout), dryRun: false, id: rollout.id, state: 'RUNNING' };
+}
+
+/** Returns the line with the command that follows a rollout. */
+export function followAdvice(id: string): string {
+  return `To follow the rollout, run: slipway rollout show ${id} --follow\n`;
 }
 
 /** Prints the progress and the summary, and returns the report. @throws CommandError */
@@ -92,17 +106,30 @@ export async function follow(
   options: FollowOptions,
   terminal: Terminal,
 ): Promise<RolloutReport> {
+  const report = await showProgress(call, first, options, terminal);
+  const document = await showSummary(call, report, options);
+  if (options.json) terminal.out(jsonDocument({ ...document, ...options.extra }));
+  return report;
+}
+
+/** Prints the progress until the rollout ends. @throws CommandError */
+export async function showProgress(
+  call: Call,
+  first: Rollout,
+  options: FollowOptions,
+  terminal: Terminal,
+): Promise<RolloutReport> {
   const { id } = first;
+  const { stop = () => call(rollouts.stopRollout, { id }) } = options;
   const { write, view } = textOutput(terminal, options.json === true);
   const report = new RolloutReport(write, view, first);
   let offset = 0;
-  let isInterrupted = false;
   let answeredAt = performance.now();
   let progressAt = answeredAt;
   for (;;) {
-    if (options.interrupt?.aborted && !isInterrupted) {
-      await call(rollouts.stopRollout, { id }).catch((error: unknown) => leaveRunning(id, error));
-      isInterrupted = true;
+    if (options.interrupt?.aborted && !report.isInterrupted) {
+      await stop().catch((error: unknown) => leaveRunning(id, error));
+      report.isInterrupted = true;
     }
     const page: GetRolloutResponse | undefined = await call(rollouts.getRollout, { id, offset }).catch(
       (error: unknown) => {
@@ -123,9 +150,25 @@ export async function follow(
       if (page.entries.length > 0) progressAt = answeredAt;
       else if (answeredAt - progressAt >= stalledMs) report.showWait();
     }
+    if (options.leave?.aborted) break;
     await setTimeout(pollIntervalMs);
   }
-  const { rollout, results } = report;
+  return report;
+}
+
+/**
+ * Prints the summary, and returns the JSON document.
+ *
+ * @throws CommandError
+ */
+export async function showSummary(
+  call: Call,
+  report: RolloutReport,
+  options: FollowOptions,
+  { isUndone = false, undoDeclined }: UndoDecision = {},
+): Promise<RolloutDocument> {
+  const { rollout, results, isInterrupted } = report;
+  const { id } = rollout;
   const untouched: string[] = [];
   while (untouched.length < (options.json ? rollout.untouched : Math.min(rollout.untouched, 1))) {
     const { identities } = await call(rollouts.listUntouchedNodes, { id, offset: untouched.length });
@@ -134,7 +177,7 @@ export async function follow(
   }
   const stopped = isInterrupted && rollout.stopReason === 'OPERATOR' ? 'interrupted' : rollout.stopMessage;
   const mayContinue = rollout.state === RolloutState.STOPPED && rollout.stopReason !== 'PROFILES_CHANGED';
-  const [next] = mayContinue ? untouched : [];
+  const [next] = mayContinue && !isUndone ? untouched : [];
   // With --from, the command would repeat its operation on each node that has overtaken the first untouched one.
   const isInOrder = results.every(({ identity }) => identity < (next ?? ''));
   const commands =
@@ -144,19 +187,22 @@ export async function follow(
           ...(options.args && isInOrder ? [commandFrom(options.args, next)] : []),
           ...(rollout.canResume === false ? [] : [`slipway rollout resume ${id}`]),
         ];
-  report.end(
+  const { undoRevision, undoChange, servesFailedProfile = false } = isUndone ? Rollout.create() : rollout;
+  const undo = undoCommand({ undoRevision, undoChange }, options.connection);
+  report.end(stopped, { commands, undo, undoDeclined, servesFailedProfile });
+  return {
+    operation: operationOf(rollout),
+    dryRun: false,
+    results,
+    untouched,
     stopped,
-    commands,
-    rollout.undoRevision && undoCommand(rollout.undoRevision, options.connection),
-  );
-  if (options.json) {
-    const document = { operation: operationOf(rollout), dryRun: false, results, untouched, stopped };
-    const absent = results.filter(({ reason }) => reason === 'ABSENT').map(({ identity }) => identity);
-    const { undoRevision } = rollout;
-    const added = { id, absent, state: stateOf(rollout).toUpperCase(), undoRevision, ...options.extra };
-    terminal.out(jsonDocument({ ...document, continueCommand: commands[0] ?? '', ...added }));
-  }
-  return report;
+    continueCommand: commands[0] ?? '',
+    id,
+    absent: results.filter(({ reason }) => reason === 'ABSENT').map(({ identity }) => identity),
+    state: stateOf(rollout).toUpperCase(),
+    undoRevision,
+    undoChange,
+  };
 }
 
 /**
@@ -164,9 +210,16 @@ export async function follow(
  * @throws SilentExitError if the rollout stopped, or a node has not succeeded or been skipped since `before`
  */
 export function checkEnd(rollout: Rollout, before = Rollout.create()): void {
-  if (unreachableReasons.includes(rollout.stopReason)) throw new SilentExitError(exitCodes.unreachable);
+  const error = endErrorOf(rollout, before);
+  if (error !== undefined) throw error;
+}
+
+/** Returns the error that {@link checkEnd} throws. */
+export function endErrorOf(rollout: Rollout, before = Rollout.create()): SilentExitError | undefined {
+  if (unreachableReasons.includes(rollout.stopReason)) return new SilentExitError(exitCodes.unreachable);
   const hasFailures = rollout.failed > before.failed || rollout.unfinished > before.unfinished;
-  if (hasFailures || rollout.state === RolloutState.STOPPED) throw new SilentExitError(exitCodes.failed);
+  if (hasFailures || rollout.state === RolloutState.STOPPED) return new SilentExitError(exitCodes.failed);
+  return undefined;
 }
 
 function leaveRunning(id: string, error: unknown): never {

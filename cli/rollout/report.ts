@@ -8,6 +8,7 @@ import {
   RolloutOperation,
   RolloutResult,
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { shortChange } from '../../shared/model/change-id.js';
 import { shortRevision } from '../../shared/model/profiles-revision.js';
 import { quoteWord } from '../../shared/process/shell-words.js';
 import { printable } from '../../shared/telemetry/printable.js';
@@ -26,11 +27,23 @@ const clearLine = '\r\u001b[K';
 
 type NodeResult = Omit<RolloutNode, 'result'> & { readonly result: string };
 
+interface Advice {
+  /** Each continues with the untouched nodes. */
+  readonly commands: readonly string[];
+  /** The command that goes back to a revision that has worked. */
+  readonly undo: string | undefined;
+  /** Why the provisioner has not undone the change itself. */
+  readonly undoDeclined: string | undefined;
+  readonly servesFailedProfile: boolean;
+}
+
 export class RolloutReport {
   /** By identity, because an absent node that returns gets another result. */
   readonly #results = new Map<string, NodeResult>();
   /** The latest state. */
   rollout: Rollout;
+  /** True if this command has stopped the rollout. */
+  isInterrupted = false;
   readonly #write: (text: string) => void;
   readonly #view: View;
   /** The batches up to this one began before the command, and get no line. */
@@ -91,12 +104,8 @@ export class RolloutReport {
     else this.#draw(wasAbsent ? [`${printable(identity)} has returned, and was updated`] : []);
   }
 
-  /**
-   * @param commands each continues with the untouched nodes
-   * @param undo goes back to the previous revision
-   */
-  end(stopped: string, commands: readonly string[], undo?: string): void {
-    const { nodes, failed, unfinished, servesFailedProfile } = this.rollout;
+  end(stopped: string, { commands, undo, undoDeclined, servesFailedProfile }: Advice): void {
+    const { nodes, failed, unfinished } = this.rollout;
     const advice = servesFailedProfile
       ? 'If the fault is only in the failed nodes, to continue'
       : 'To continue';
@@ -106,6 +115,7 @@ export class RolloutReport {
       ...(servesFailedProfile ? [`${failedProfile.title} ${failedProfile.text}`] : []),
       ...this.#notes(),
       ...(failed + unfinished > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
+      ...(undoDeclined ? [`The change was not undone: ${printable(undoDeclined)}`] : []),
       ...(undo ? ['To undo the change, run:', `  ${undo}`] : []),
       ...commands.flatMap((command, index) => [
         index === 0 ? `${advice} with the untouched nodes, run:` : 'Or resume this rollout:',
@@ -141,7 +151,7 @@ export class RolloutReport {
   #progress(): string {
     const finished = this.#results.size;
     const { nodes } = this.rollout;
-    const filled = Math.floor((barWidth * finished) / nodes);
+    const filled = Math.floor((barWidth * finished) / Math.max(nodes, 1));
     const failures = this.#failures > 0 ? `, ${this.#failures} failed` : '';
     const bar = `[${'#'.repeat(filled)}${'-'.repeat(barWidth - filled)}]`;
     const { number, total } = this.#batch;
@@ -162,8 +172,15 @@ export function commandFrom(args: readonly string[], identity: string): string {
   return commandLine(kept.toSpliced(end, 0, '--from', identity));
 }
 
-export function undoCommand(revision: string, connection: ConnectionOptions): string {
-  return commandLine(['apply', '--revision', shortRevision(revision), ...connectionWords(connection)]);
+/** Returns the command that undoes a failed update, if there is one. An older provisioner names only the revision. */
+export function undoCommand(
+  { undoChange, undoRevision }: Pick<Rollout, 'undoChange' | 'undoRevision'>,
+  connection: ConnectionOptions,
+): string | undefined {
+  const words = connectionWords(connection);
+  if (undoChange) return commandLine(['apply', '--undo', shortChange(undoChange), ...words]);
+  if (undoRevision) return commandLine(['apply', '--revision', shortRevision(undoRevision), ...words]);
+  return undefined;
 }
 
 function commandLine(args: readonly string[]): string {

@@ -1,25 +1,25 @@
 // Finds the nodes that the provisioner's plan selects for `slipway update`, and reports the others.
 
+import type { LeftOutCounts } from '../../shared/gen/slipway/provisioner/v1/changes.js';
 import { type NodeFilter, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { count } from '../../shared/text.js';
 import { CommandError } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
 import { failedElsewhere, fetchPlan, planApiOf } from '../connection/plan.js';
 import { filterOf } from '../options/node-filter.js';
 import { withNodeProgress } from '../presentation/text/progress.js';
 import type { Terminal } from '../terminal.js';
+import { countLeftOut, leftOutReasons, leftOutText } from './left-out.js';
 import { asOutdated, type MatchedNode } from './matched-node.js';
-import { warnAbout, warnAboutNodes } from './update-warnings.js';
+import { warnAboutFailuresElsewhere, warnAboutNodes } from './update-warnings.js';
 
 export interface UpdateSelection {
   readonly selected: readonly MatchedNode[];
   readonly revision: string;
   /** In the order of `selected`. */
   readonly fingerprints: string[];
-  /** `unchanged` includes the `modified` nodes, as their result in a plan does. */
-  readonly leftOut: Readonly<Record<keyof typeof reasons, number>>;
+  readonly leftOut: LeftOutCounts;
 }
 
 export interface UpdateOptions {
@@ -33,22 +33,6 @@ export interface UpdateOptions {
   readonly allowRemoval: boolean | undefined;
   readonly reuseAssessments?: boolean;
 }
-
-const reasons = {
-  unchanged: 'that would not change',
-  modified: 'whose only difference is a local edit',
-  refused: 'that would be refused',
-  unconfirmed: 'without a confirmed configuration',
-  profileLost: 'that no profile matches any more',
-  secretMissing: 'whose secret is missing',
-} as const;
-
-const leftOutKeys: ReadonlyMap<string, keyof typeof reasons> = new Map([
-  ['MODIFIED', 'modified'],
-  ['REFUSED', 'refused'],
-  ['PROFILE_LOST', 'profileLost'],
-  ['SECRET_MISSING', 'secretMissing'],
-]);
 
 /** Plans cover only confirmed nodes, so the plan for this filter has only the state of the profiles and settings. */
 export const noPlannedNodes: NodeFilter = filterOf({ state: [NodeState.SHUT_DOWN] });
@@ -78,49 +62,30 @@ export async function selectUpdates(
     terminal.err(`warning: ${problem}\n`);
   }
   const plans = new Map(plan.nodes.map((node) => [node.identity, node]));
-  const leftOut = { unchanged: 0, modified: 0, refused: 0, unconfirmed: 0, profileLost: 0, secretMissing: 0 };
+  const unselected: NodePlan[] = [];
+  let unconfirmed = 0;
   const selected: MatchedNode[] = [];
   for (const record of matching) {
     const node = plans.get(record.identity);
     if (isOneUpdate || node?.selected)
       selected.push(node?.result === PlanResult.CHANGED ? asOutdated(record) : record);
-    else if (record.state !== NodeState.CONFIRMED) leftOut.unconfirmed += 1;
+    else if (record.state !== NodeState.CONFIRMED) unconfirmed += 1;
     // A node without a plan has stopped matching the filter since it was listed.
-    else if (node !== undefined) leftOut[leftOutKey(node)] += 1;
+    else if (node !== undefined) unselected.push(node);
   }
-  for (const reason of [
-    'unchanged',
-    'refused',
-    'unconfirmed',
-    'profileLost',
-    'secretMissing',
-    'modified',
-  ] as const)
-    if (leftOut[reason] > 0) terminal.err(`Left out ${count(leftOut[reason], 'node')} ${reasons[reason]}.\n`);
-  if (leftOut.modified > 0) terminal.err('slipway plan lists the edits, and how to restore the files.\n');
+  const leftOut = { ...countLeftOut(unselected), unconfirmed };
+  terminal.err(leftOutText(leftOut));
   warnAboutNodes(selected, matching, plans, terminal);
-  if (isPartial)
-    warnAbout(
-      'an update of the same profile has failed, or has no result yet, on',
-      await failedElsewhere(api, plan),
-      terminal,
-    );
+  if (isPartial) warnAboutFailuresElsewhere(await failedElsewhere(api, plan), terminal);
   return {
     selected,
     revision: plan.revision,
     fingerprints: selected.map(({ identity }) => plans.get(identity)?.fingerprint ?? ''),
-    leftOut: { ...leftOut, unchanged: leftOut.unchanged + leftOut.modified },
+    leftOut,
   };
 }
 
 /** Returns, for example, `2 nodes that would not change` for each reason. */
 export function describeLeftOut(unselected: readonly NodePlan[]): string[] {
-  return Object.entries(reasons).flatMap(([key, text]) => {
-    const { length } = unselected.filter((node) => leftOutKey(node) === key);
-    return length === 0 ? [] : `${count(length, 'node')} ${text}`;
-  });
-}
-
-function leftOutKey({ leftOutReason }: NodePlan): keyof typeof reasons {
-  return leftOutKeys.get(leftOutReason) ?? 'unchanged';
+  return leftOutReasons(countLeftOut(unselected));
 }

@@ -89,7 +89,7 @@ it('succeeds without a rollout if no node would change', async () => {
   expect([code, started, JSON.parse(out).leftOut]).toEqual([
     0,
     [],
-    { unchanged: 1, modified: 0, refused: 0, unconfirmed: 0, profileLost: 0, secretMissing: 0 },
+    { unchanged: 1, modified: 0, refused: 0, unconfirmed: 0, profileLost: 0, secretMissing: 0, frozen: 0 },
   ]);
 });
 

@@ -36,9 +36,20 @@ import { type ProgressTerminal, withNodeProgress } from '../presentation/text/pr
 import type { View } from '../presentation/text/view.js';
 import type { Terminal } from '../terminal.js';
 import { type BatchSize, nodesAtOnce, parseBatchSize } from './batch-size.js';
-import { checkEnd, follow, interruptOf, printDetached, textOutput, withRollouts } from './follow.js';
+import {
+  type Call,
+  checkEnd,
+  follow,
+  interruptOf,
+  printDetached,
+  type RolloutDocument,
+  textOutput,
+  withRollouts,
+} from './follow.js';
+import { noUpdateText } from './left-out.js';
 import { type MatchedNode, matchedNode, recordOf } from './matched-node.js';
 import { selectUpdates, type UpdateSelection } from './select-updates.js';
+import { warnAboutFilteredChanges } from './update-warnings.js';
 
 export type Provisioner = Connection<ProvisionerServiceService>;
 
@@ -64,10 +75,6 @@ export interface Invocation {
   readonly flags: RolloutFlags;
   /** The whole command line, to print the command that continues the rollout. */
   readonly args: readonly string[];
-  /** Further properties of the JSON document. */
-  readonly extra?: object;
-  /** Replaces "nothing was changed" in the cancellation message, if the command has already made a change. */
-  readonly outcomeIfDeclined?: string | undefined;
 }
 
 type Selection = Omit<UpdateSelection, 'leftOut'> & Partial<UpdateSelection>;
@@ -210,10 +217,12 @@ async function selectAndRoll(
           terminal,
         )
       : { selected: matching, revision: '', fingerprints: [] };
+  if (name === 'update' && selection.selected.length > 0)
+    await warnAboutFilteredChanges(provisioner, terminal);
   await roll(invocation, selection, provisioner, terminal);
 }
 
-function isUpdateById({ name, identity, flags }: Invocation): boolean {
+function isUpdateById({ name, identity, flags }: Omit<Invocation, 'args'>): boolean {
   return name === 'update' && identity !== undefined && !hasFilter(flags);
 }
 
@@ -222,30 +231,25 @@ function isUpdateById({ name, identity, flags }: Invocation): boolean {
  *
  * @throws CommandError, or SilentExitError if a node failed or the rollout stopped early
  */
-export async function roll(
+async function roll(
   invocation: Invocation,
-  { selected, revision, fingerprints, leftOut }: Selection,
+  selection: Selection,
   provisioner: Provisioner,
   terminal: Terminal,
 ): Promise<void> {
   const { name, flags, args } = invocation;
-  const { force = false, allowRemoval, json } = flags;
+  const { selected, leftOut } = selection;
+  const { json } = flags;
   const { client, call } = provisioner;
   const isOneUpdate = isUpdateById(invocation);
-  const extra = { leftOut, ...invocation.extra };
+  const extra = { leftOut };
   const identities = selected.map((record) => record.identity);
   const { write, view } = textOutput(terminal, (json ?? flags.detach) === true);
   const printUnstarted = () => {
-    const document = { operation: name, dryRun: flags.dryRun ?? false, results: [], untouched: identities };
-    if (json) terminal.out(jsonDocument({ ...document, stopped: '', continueCommand: '', ...extra }));
+    if (json) terminal.out(jsonDocument({ ...unstartedDocument(name, flags, identities), ...extra }));
   };
   if (selected.length === 0) {
-    const hasEdits = leftOut !== undefined && leftOut.modified > 0;
-    const other =
-      leftOut !== undefined && leftOut.profileLost + leftOut.refused + leftOut.secretMissing > 0
-        ? 'other '
-        : '';
-    write(hasEdits ? 'No node would change without --force.\n' : `No ${other}node needs an update.\n`);
+    write(noUpdateText(leftOut));
     return printUnstarted();
   }
   if (!isOneUpdate || flags.dryRun)
@@ -261,22 +265,40 @@ export async function roll(
   if (flags.yes === undefined && !isOneUpdate) {
     // Name the site, because the current context may not be the intended one.
     const { site } = await call(client.getStatus, {});
-    await confirm(`${plan} at site ${printable(site)}${pace}`, terminal, invocation.outcomeIfDeclined);
+    await confirm(`${plan} at site ${printable(site)}${pace}`, terminal);
   }
 
   const interrupt = interruptOf(terminal);
+  const rollout = await startSelected(invocation, selection, call, interrupt);
+  if (flags.detach && !interrupt.aborted) return printDetached(rollout, json, terminal);
+  write(startedText(rollout.id));
+  const report = await follow(call, rollout, { json, interrupt, args, connection: flags, extra }, terminal);
+  checkEnd(report.rollout);
+  const refused = report.results.find(({ result, reason }) => result === 'SKIPPED' && reason !== 'UNCHANGED');
+  if (isOneUpdate && refused) throw new CommandError(refused.message);
+}
+
+/** Starts the rollout of a selection. @throws CommandError */
+export async function startSelected(
+  invocation: Omit<Invocation, 'args'>,
+  { selected, revision, fingerprints }: Selection,
+  call: Call,
+  interrupt: AbortSignal,
+): Promise<Rollout> {
+  const { name, flags } = invocation;
+  const { force = false, allowRemoval } = flags;
   const request = {
     operation: operations[name].wire,
-    identities,
+    identities: selected.map(({ identity }) => identity),
     batchSize: batchSizeOf(flags, selected.length),
     maxFailures: flags.maxFailures ?? defaults.maxFailures,
-    wait: toDuration(flags.wait ?? durationMs(defaults.wait)),
+    wait: toDuration(waitMsOf(flags)),
     force,
     revision,
     fingerprints,
     allowRemoval,
     // An update by ID or with --force uses the node's current facts, even if the plan had older ones.
-    followFacts: isOneUpdate || force,
+    followFacts: isUpdateById(invocation) || force,
   };
   const started = await startRollout(
     {
@@ -288,13 +310,26 @@ export async function roll(
     },
     request,
   ).catch(warnIfUnanswered);
-  const rollout = started ?? Rollout.create();
-  if (flags.detach && !interrupt.aborted) return printDetached(rollout, json, terminal, invocation.extra);
-  write(`Started rollout ${rollout.id}. It continues if this terminal is closed; Ctrl-C stops it.\n`);
-  const report = await follow(call, rollout, { json, interrupt, args, connection: flags, extra }, terminal);
-  checkEnd(report.rollout);
-  const refused = report.results.find(({ result, reason }) => result === 'SKIPPED' && reason !== 'UNCHANGED');
-  if (isOneUpdate && refused) throw new CommandError(refused.message);
+  return started ?? Rollout.create();
+}
+
+/** Returns the line that precedes a rollout's progress. */
+export function startedText(id: string): string {
+  return `Started rollout ${id}. It continues if this terminal is closed; Ctrl-C stops it.\n`;
+}
+
+/** Returns the JSON document of a command that starts no rollout. */
+export function unstartedDocument(
+  operation: OperationName,
+  { dryRun }: RolloutFlags,
+  untouched: readonly string[],
+): RolloutDocument {
+  return { operation, dryRun: dryRun ?? false, results: [], untouched, stopped: '', continueCommand: '' };
+}
+
+/** Returns --wait, or its default. */
+export function waitMsOf({ wait }: RolloutFlags): number {
+  return wait ?? durationMs(defaults.wait);
 }
 
 /** Returns, for example, `, 10 at a time`, or nothing if one batch holds all the nodes. */

@@ -1,11 +1,19 @@
 // Warns about the risks that a plan shows, so that the operator can decline the update.
 
 import { kindOfPart } from '../../services/provisioner/offline/codes.js';
+import { ChangeServiceService } from '../../shared/gen/slipway/provisioner/v1/changes.js';
 import { NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
+import { shortChange } from '../../shared/model/change-id.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { CommandError } from '../command-error.js';
+import type { Connection } from '../connection/connect.js';
+import { extra, extraTimeoutMs } from '../connection/extra.js';
+import { examples } from '../presentation/describe/attention.js';
 import { movesToHelperWithoutDryRun, sectionOf } from '../presentation/plan/groups.js';
 import { type Terminal, warnOnce } from '../terminal.js';
 import type { MatchedNode } from './matched-node.js';
+
+type WarnedNode = Pick<MatchedNode, 'identity' | 'hasLocalEdits' | 'isCloned'>;
 
 const shownNames = 10;
 
@@ -16,6 +24,31 @@ export function warnAbout(text: string, identities: readonly string[], terminal:
   if (identities.length > 0) warnOnce(terminal, `${text} ${names.join(', ')}${more}`);
 }
 
+/** @param identities the nodes outside the selection whose update of a selected profile has failed, or is running */
+export function warnAboutFailuresElsewhere(identities: readonly string[], terminal: Terminal): void {
+  warnAbout('an update of the same profile has failed, or has no result yet, on', identities, terminal);
+}
+
+/** Warns if filters have kept a published change from some nodes, because any update delivers it. */
+export async function warnAboutFilteredChanges(
+  { call }: Pick<Connection<unknown>, 'call'>,
+  terminal: Terminal,
+): Promise<void> {
+  const response = await extra(call(ChangeServiceService.listChanges, {}, extraTimeoutMs));
+  if (response === undefined || response instanceof CommandError) return;
+  const inEffect = response.changes.filter(({ undoneBy }) => undoneBy === '');
+  const complete = inEffect.findIndex(({ outOfScope }) => outOfScope === 0);
+  const ids = (complete === -1 ? inEffect : inEffect.slice(0, complete))
+    .filter(({ published, undoes }) => published && undoes === '')
+    .map(({ id }) => shortChange(id));
+  if (ids.length === 0) return;
+  const [noun, pronoun] = ids.length === 1 ? ['change', 'it'] : ['changes', 'them'];
+  warnOnce(
+    terminal,
+    `filters limited ${noun} ${examples(ids, ids.length)}; this update also delivers ${pronoun} to any selected node that lacks ${pronoun}`,
+  );
+}
+
 /**
  * Prints one warning for each risk.
  *
@@ -23,12 +56,12 @@ export function warnAbout(text: string, identities: readonly string[], terminal:
  * @param matching all nodes that the filters match, including those that the update leaves out
  */
 export function warnAboutNodes(
-  selected: readonly MatchedNode[],
-  matching: readonly MatchedNode[],
+  selected: readonly WarnedNode[],
+  matching: readonly WarnedNode[],
   plans: ReadonlyMap<string, NodePlan>,
   terminal: Terminal,
 ): void {
-  const warn = (text: string, nodes: readonly MatchedNode[]) =>
+  const warn = (text: string, nodes: readonly WarnedNode[]) =>
     warnAbout(
       text,
       nodes.map(({ identity }) => identity),
@@ -38,7 +71,7 @@ export function warnAboutNodes(
     'an update that is forced or has other changes overwrites the local edits on',
     selected.filter(({ hasLocalEdits }) => hasLocalEdits),
   );
-  const planned = (nodes: readonly MatchedNode[], test: (plan: NodePlan) => boolean) =>
+  const planned = (nodes: readonly WarnedNode[], test: (plan: NodePlan) => boolean) =>
     nodes.filter(({ identity }) => test(plans.get(identity) ?? NodePlan.create()));
 
   warn(
@@ -56,6 +89,10 @@ export function warnAboutNodes(
   warn(
     'these nodes wait for a secret, and keep their files; see slipway plan:',
     planned(matching, ({ reason }) => reason === 'SECRET_MISSING'),
+  );
+  warn(
+    'these nodes are frozen, and keep their files; see slipway plan:',
+    planned(selected, (plan) => sectionOf(plan) === 'FROZEN'),
   );
   warn(
     'no hook could undo a new service if it cut the node off; see slipway plan for',

@@ -1,73 +1,40 @@
-// The `slipway apply` command: reviews a revision of the profiles, publishes it, and updates the nodes.
+// The `slipway apply` command: reviews a change of the profiles, asks the provisioner to apply it, and follows it.
 
-import type { Command } from 'commander';
-import {
-  type Bundle,
-  columnName,
-  columnProblem,
-  loadBundle,
-  type ProfileSet,
-  rowMatcherOf,
-} from '../../../services/provisioner/offline/profiles.js';
+import { type Command, Option } from 'commander';
 import { expandHome } from '../../../shared/files/home.js';
-import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { shortRevision, withoutSecrets } from '../../../shared/model/profiles-revision.js';
+import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { shortChange } from '../../../shared/model/change-id.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { count, quote } from '../../../shared/text.js';
+import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
-import { warnAboutObstacle } from '../../connection/obstacle.js';
+import { isUnimplemented } from '../../connection/extra.js';
 import { addConnectionOptions } from '../../connection/options.js';
-import { fetchBundle, findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
-import { filterOf, hasFilter } from '../../options/node-filter.js';
+import { findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
+import { hasFilter } from '../../options/node-filter.js';
 import { jsonDocument } from '../../presentation/json/print.js';
-import { withNodeProgress } from '../../presentation/text/progress.js';
 import { textOutput } from '../../rollout/follow.js';
-import type { MatchedNode } from '../../rollout/matched-node.js';
-import { selectUpdates } from '../../rollout/select-updates.js';
-import {
-  addRolloutOptions,
-  addUpdateOptions,
-  findNodes,
-  type Provisioner,
-  paceOf,
-  type RolloutFlags,
-  roll,
-} from '../../rollout/start.js';
-import { warnAboutNodes } from '../../rollout/update-warnings.js';
+import { leftOutText, noUpdateText } from '../../rollout/left-out.js';
+import { addRolloutOptions, addUpdateOptions, paceOf, unstartedDocument } from '../../rollout/start.js';
 import { readCheckout } from '../../site/checkout.js';
 import { defaultProfilesFile } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
-import { compareWithCurrent } from './changes.js';
+import { followChange, type Outcome } from './follow-change.js';
 import { commitOf } from './git-commit.js';
-import { Proposal } from './proposal.js';
-import { type Review, reviewText } from './review.js';
-
-interface Flags extends RolloutFlags {
-  readonly revision?: string;
-  readonly allowBreaking?: true;
-  readonly full?: true;
-}
-
-interface Candidate {
-  readonly bundle: Bundle;
-  readonly set: ProfileSet;
-  readonly commit: string;
-}
-
-interface Context {
-  readonly flags: Flags;
-  readonly args: readonly string[];
-  readonly provisioner: Provisioner;
-  readonly terminal: Terminal;
-}
+import { OlderRunner } from './older-runner.js';
+import { type Candidate, Proposal, readStored } from './proposal.js';
+import { prepareReview, type Review, warnAboutReview } from './review.js';
+import { reviewText } from './review-text.js';
+import { type Context, type Flags, optionsOf } from './runner.js';
+import { StoredRunner } from './stored-runner.js';
 
 const notes = `
 PATH is a profiles file or its directory (default: profiles.yaml, or that of the site in this directory). The command
-shows the text diff and the plan, asks, publishes the revision, and updates the nodes that would change. Filters limit
-only that update, and --dry-run stops before the question. It needs the admin role, and a provisioner with
-"publish: true".`;
+shows the text diff and the plan, and asks. The provisioner then publishes the revision, and updates the nodes that
+would change. Filters limit only that update, and --dry-run stops before the question. It needs the admin role, and a
+provisioner with "publish: true".`;
 
 export function defineApply(command: Command, terminal: Terminal, args: readonly string[]): void {
   command
@@ -75,6 +42,13 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
       '--revision <ID>',
       'go back to a revision from "slipway profiles history", instead of sending PATH',
     )
+    .addOption(
+      new Option(
+        '--undo <CHANGE>',
+        'go back to a revision that has worked, on the nodes that have received this change',
+      ).conflicts(['revision', 'undoOnFailure']),
+    )
+    .option('--undo-on-failure', 'let the provisioner undo the change if it fails on a node')
     .option(
       '--allow-breaking',
       'publish even if configured nodes would be refused, fail or lose their profile',
@@ -85,22 +59,16 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
     async (path: string | undefined, flags: Flags) => {
       if (path !== undefined && flags.revision !== undefined)
         throw new UsageError('pass either PATH or --revision, not both');
+      if (path !== undefined && flags.undo !== undefined)
+        throw new UsageError('pass either PATH or --undo, not both');
       if (path === '') throw new UsageError('PATH is empty. Pass "." for the current directory.');
-      const local = flags.revision === undefined ? await readLocal(path, terminal) : undefined;
-      await withRevisions(flags, terminal, async (provisioner) => {
-        const candidate = local ?? (await readStored(provisioner, flags.revision));
-        const context = {
-          flags,
-          args,
-          provisioner,
-          terminal: { ...terminal, shownWarnings: new Set<string>() },
-        };
-        const matching = await findMatching(candidate.set, context);
-        const matchesNone = matching.length === 0 && hasFilter(flags);
-        if (matchesNone) terminal.err('warning: no node matches the filters, so none will be updated\n');
-        await apply(candidate, matching, context);
-        if (matchesNone) throw new SilentExitError(exitCodes.notFound);
-      });
+      if (flags.undo?.trim() === '')
+        throw new UsageError('--undo needs the ID of a change; "slipway profiles history" lists them');
+      const local =
+        (flags.revision ?? flags.undo) === undefined ? await readLocal(path, terminal) : undefined;
+      await withRevisions(flags, terminal, (provisioner) =>
+        run(local, { flags, args, provisioner, terminal: { ...terminal, shownWarnings: new Set() } }),
+      );
     },
   );
 }
@@ -110,158 +78,129 @@ async function readLocal(path: string | undefined, terminal: Terminal): Promise<
   return { ...checkout, commit: commitOf(checkout, terminal) };
 }
 
-async function readStored(provisioner: Provisioner, typed: string | undefined): Promise<Candidate> {
-  const { id, commit } = await findRevision(provisioner, typed);
-  const bundle = await fetchBundle(provisioner, id);
-  return { bundle, set: (await loadBundle(bundle)).set, commit };
+async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>): Promise<void> {
+  const { flags, provisioner, terminal } = given;
+  const status = await provisioner.call(provisioner.client.getStatus, {});
+  const reviewWith = async (older: string | undefined) => {
+    const context = { ...given, runner: runnerFor(older, given) };
+    const proposal = await propose(local, context);
+    return { context, review: await prepareReview(proposal, optionsOf(flags, proposal), status, context) };
+  };
+  const { context, review } = await reviewWith(olderProvisioner(status)).catch((error: unknown) => {
+    if (!(error instanceof CommandError) || !isUnimplemented(error)) throw error;
+    return reviewWith(`the provisioner runs version ${status.version}, which does not store changes`);
+  });
+  const matchesNone = review.matching === 0 && hasFilter(flags);
+  if (matchesNone) terminal.err('warning: no node matches the filters, so none will be updated\n');
+
+  let outcome = await apply(review, context);
+  try {
+    if (outcome.error === undefined && outcome.skipped)
+      outcome = await applyToSkipped(review, outcome, context);
+  } finally {
+    if (flags.json) terminal.out(jsonDocument({ ...outcome.document, ...summaryOf(review) }));
+  }
+  if (outcome.error !== undefined) throw outcome.error;
+  if (matchesNone) throw new SilentExitError(exitCodes.notFound);
 }
 
-/** @param matching the nodes that the filters select */
-async function apply(
-  candidate: Candidate,
-  matching: readonly MatchedNode[],
-  context: Context,
-): Promise<void> {
-  const { flags, provisioner, terminal } = context;
-  const { write, view } = textOutput(terminal, (flags.json ?? flags.detach) === true);
-  const proposal = await Proposal.open(provisioner.call, candidate.bundle);
-  const { id, currentId, needsPublishing, warnings } = proposal.response;
-  for (const warning of warnings) terminal.err(`warning: ${printable(warning)}\n`);
-  if (id === currentId && !needsPublishing) {
-    write(`Revision ${shortRevision(id)} is already current.\n`);
-    if (candidate.set.secrets.size > 0) write('A changed secret needs no new revision, only an update.\n');
-    return await update(matching, { revision: id, previousRevision: id, published: false }, context);
-  }
+/** Names a provisioner that is older than 0.6.0. Any live member counts, because the command can reconnect to it. */
+function olderProvisioner({ version, cluster }: GetStatusResponse): string | undefined {
+  const isOlder = (text: string) => /^0\.[0-5]\./.test(text);
+  const member = cluster?.members.find((each) => each.state !== MemberState.DOWN && isOlder(each.version));
+  if (member !== undefined) return `member ${member.name} runs version ${member.version}`;
+  return isOlder(version) ? `the provisioner runs version ${version}` : undefined;
+}
 
-  const { site, profiles } = await provisioner.call(provisioner.client.getStatus, {});
-  const planned = await withNodeProgress(terminal, 'Planning', (report) => proposal.plan(flags, report));
-  const names = new Set(matching.map(({ identity }) => identity));
-  const updates = planned.plan.nodes.filter(({ identity, selected }) => selected && names.has(identity));
-  const review: Review = {
-    ...planned,
-    ...(await compareWithCurrent(
-      provisioner,
-      currentId,
-      { ...candidate, plans: planned.plan.nodes },
-      terminal,
-    )),
-    proposal: proposal.response,
-    commit: candidate.commit,
-    hasFilter: hasFilter(flags),
-    publication: profiles?.publication,
-    selected: planned.plan.updatesEnabled ? updates.map(({ identity }) => identity) : [],
-  };
+function runnerFor(older: string | undefined, { flags, provisioner, terminal }: Omit<Context, 'runner'>) {
+  if (older === undefined) return new StoredRunner(provisioner.call, flags);
+  const problem = `needs version 0.6.0 or newer, but ${printable(older)}; upgrade it`;
+  if (flags.undo !== undefined) throw new CommandError(`--undo ${problem}, or go back with --revision`);
+  if (flags.undoOnFailure) throw new CommandError(`--undo-on-failure ${problem}, or leave the flag out`);
+  return new OlderRunner(provisioner, flags, terminal);
+}
+
+async function propose(local: Candidate | undefined, { flags, provisioner }: Context): Promise<Proposal> {
+  const { call } = provisioner;
+  if (flags.undo !== undefined) return await Proposal.openUndo(call, flags.undo.trim());
+  if (local !== undefined) return await Proposal.open(call, local);
+  const { id, commit } = await findRevision(provisioner, flags.revision);
+  return await Proposal.open(call, await readStored(call, id, commit));
+}
+
+/** Shows the review, asks, and follows the change. @param outcomeIfDeclined as for `confirm` */
+async function apply(review: Review, context: Context, outcomeIfDeclined?: string): Promise<Outcome> {
+  const { flags, terminal } = context;
+  const { proposal, options, selected, booting, broken, leftOut } = review;
+  const { write, view } = textOutput(terminal, (flags.json ?? flags.detach) === true);
+  if (!proposal.publishes && !review.plan.updatesEnabled)
+    throw new CommandError('updates need node_keys, which is off; use slipway reprovision');
   write(reviewText(review, flags.full === true, view));
-  warnAboutUpdate(review, matching, terminal);
-  const action = describeAction(review, site, flags);
-  if (review.selected.length > 0 && !profiles?.publication?.whyNone)
-    await warnAboutObstacle(provisioner, terminal, true);
-  if (review.broken.length > 0 && !flags.allowBreaking) {
-    if (flags.json) printWithoutRollout(review, context);
-    throw new CommandError(
-      `nothing was published, because the revision breaks ${count(review.broken.length, 'configured node')}; correct it, or pass --allow-breaking`,
-    );
+  await warnAboutReview(review, context);
+  const document = { ...unstartedDocument('update', flags, selected), leftOut, published: false };
+  if (broken.length > 0 && !flags.allowBreaking && proposal.undo === undefined) {
+    const message = `nothing was published, because the revision breaks ${count(broken.length, 'configured node')}; correct it, or pass --allow-breaking`;
+    return { document, error: new CommandError(message) };
   }
+  if (!proposal.publishes && selected.length + booting.length === 0) {
+    terminal.err(leftOutText(leftOut));
+    write(noUpdateText(leftOut));
+    return { document };
+  }
+  const action = describeAction(review, flags);
   if (flags.dryRun) {
     write(`Dry run: the command would ${action}.\n`);
-    return flags.json && printWithoutRollout(review, context);
+    return { document };
   }
-  if (!flags.yes) await confirm(action, terminal);
-
-  const { lateMembers } = await proposal.publish({
-    commit: candidate.commit,
-    isUndo: flags.revision !== undefined,
-  });
-  write(`Published revision ${shortRevision(id)}.\n`);
-  if (lateMembers.length > 0)
-    throw new CommandError(
-      `no rollout was started, because these members have not loaded the revision, or have other values of its secrets: ${printable(lateMembers.join(', '))}; check "slipway status", and run the command again`,
-    );
-  if (!review.plan.updatesEnabled) return flags.json && printWithoutRollout(review, context, true);
-  // Nodes may have been provisioned or updated with the previous revision since the plan.
-  const current = await findNodes(provisioner, filterOf({}), flags, { ...terminal, err: () => {} });
-  const nodes = hasFilter(flags) ? current.filter(({ identity }) => names.has(identity)) : current;
+  if (flags.yes) return await followChange(review, options, context);
+  await confirm(action, terminal, outcomeIfDeclined);
   // If a secret appears after the review, the plans of its nodes still need approval.
-  const waiting = review.plan.nodes.filter(({ leftOutReason }) => leftOutReason === 'SECRET_MISSING');
-  const unreviewed = new Set(waiting.map(({ identity }) => identity));
-  await update(
-    nodes,
-    { ...summaryOf(review), published: true },
+  const skipped = review.withoutSecret;
+  const outcome = await followChange(
+    review,
+    { ...options, skipped: [...options.skipped, ...skipped] },
     context,
-    ({ identity }) => !unreviewed.has(identity),
   );
+  return { ...outcome, skipped: skipped.length > 0 };
 }
 
-function warnAboutUpdate({ plan }: Review, matching: readonly MatchedNode[], terminal: Terminal): void {
-  if (!plan.updatesEnabled) return;
-  const plans = new Map(plan.nodes.map((node) => [node.identity, node]));
-  const selected = matching.filter(({ identity }) => plans.get(identity)?.selected);
-  warnAboutNodes(selected, matching, plans, terminal);
-}
+/** Reviews and asks again if a node whose secret was missing can now be updated. */
+async function applyToSkipped(first: Review, outcome: Outcome, context: Context): Promise<Outcome> {
+  // The provisioner proposes an undo only once, and an ordinary change would not keep to the undo's nodes.
+  if (first.proposal.undo !== undefined) return outcome;
+  const proposal = await Proposal.open(context.provisioner.call, first.proposal.candidate);
+  if (proposal.publishes) return outcome;
+  const options = { ...first.options, skipped: [...first.selected, ...first.booting], undoOnFailure: false };
+  const review = await prepareReview(proposal, options, first.status, context);
+  const waiting = new Set(first.withoutSecret);
+  if (!review.selected.some((identity) => waiting.has(identity))) return outcome;
 
-/** Returns the nodes that the filters select. Those on the data file apply to the candidate's. */
-async function findMatching(
-  { data }: ProfileSet,
-  { flags, provisioner, terminal }: Context,
-): Promise<MatchedNode[]> {
-  const filter = filterOf(flags);
-  for (const { column } of filter.data) {
-    const problem = columnProblem(columnName(column), data?.columns);
-    if (problem !== undefined)
-      throw new UsageError(`cannot filter by the column ${quote(column)}: ${problem}`);
-  }
-  const matchesRow = rowMatcherOf(filter.data, data);
-  const found = await findNodes(provisioner, { ...filter, data: [] }, flags, terminal);
-  return found.filter(({ identity }) => matchesRow(identity as Identity));
-}
-
-/**
- * Updates the nodes with the current revision, as `slipway update` does.
- *
- * @param extra is added to the JSON document
- * @param isApproved returns true if the admin has already agreed to update the node
- */
-async function update(
-  matching: readonly MatchedNode[],
-  extra: { readonly revision: string; readonly previousRevision: string; readonly published: boolean },
-  { flags, args, provisioner, terminal }: Context,
-  isApproved: (node: MatchedNode) => boolean = () => false,
-): Promise<void> {
-  const { force = false, allowRemoval, match = '' } = flags;
-  // Publishing changes the result of the other filters.
-  const filter = NodeFilter.create({ match });
-  const options = { filter, matching, isOneUpdate: false, isPartial: hasFilter(flags), force, allowRemoval };
-  const selection = await selectUpdates(provisioner, { ...options, reuseAssessments: true }, terminal);
-  if (withoutSecrets(selection.revision) !== extra.revision)
-    throw new CommandError('no rollout was started, because someone else has published another revision');
-  const rollFlags: Flags = selection.selected.every(isApproved) ? { ...flags, yes: true } : flags;
-  if (extra.published && !rollFlags.yes)
-    terminal.err(
-      'Some nodes that the plan left out can be updated, because their secret is now available.\n',
-    );
-  const outcomeIfDeclined = extra.published ? 'the revision is current, but no node was updated' : undefined;
-  await roll(
-    { name: 'update', identity: undefined, flags: rollFlags, args, extra, outcomeIfDeclined },
-    selection,
-    provisioner,
-    terminal,
+  context.terminal.err(
+    'Some nodes that the plan left out can be updated, because their secret is now available.\n',
   );
+  const { results = [], published, id } = outcome.document;
+  const left = id === undefined ? 'no node was updated' : 'these nodes were not updated';
+  const { document, error } = await apply(review, context, `the revision is current, but ${left}`);
+  const allResults = document.results && [...results, ...document.results];
+  return { document: { ...document, ...(allResults && { results: allResults }), published }, error };
 }
 
 /** Names the site, because the current context may not be the intended one. */
-function describeAction({ proposal, selected: { length } }: Review, site: string, flags: Flags): string {
-  const rollout = length > 0 ? ` and update ${count(length, 'node')}${paceOf(flags, length)}` : '';
-  return `publish revision ${shortRevision(proposal.id)} at site ${printable(site)}${rollout}`;
+function describeAction({ proposal, selected, booting, status }: Review, flags: Flags): string {
+  const nodes = selected.length + booting.length;
+  const update = `update ${count(nodes, 'node')}`;
+  const site = `at site ${printable(status.site)}`;
+  if (!proposal.publishes) return `${update} ${site}${paceOf(flags, nodes)}`;
+  const publish =
+    proposal.undo === undefined
+      ? `publish revision ${shortRevision(proposal.response.id)}`
+      : `undo change ${shortChange(proposal.undo.change.id)}`;
+  return `${publish} ${site}${nodes > 0 ? ` and ${update}${paceOf(flags, nodes)}` : ''}`;
 }
 
-function summaryOf({ proposal, files, diff, broken }: Review) {
-  const { id: revision, currentId: previousRevision, outdatedRollouts } = proposal;
+/** Returns the properties that the review adds to the JSON document. */
+function summaryOf({ proposal, files, diff, broken }: Review): object {
+  const { id: revision, currentId: previousRevision, outdatedRollouts } = proposal.response;
+  if (!proposal.publishes) return { revision, previousRevision };
   return { revision, previousRevision, files, diff, broken, outdatedRollouts };
-}
-
-/** Prints the JSON document of a command that starts no rollout. */
-function printWithoutRollout(review: Review, { flags, terminal }: Context, published = false): undefined {
-  const rollout = { results: [], untouched: review.selected, stopped: '', continueCommand: '' };
-  const dryRun = flags.dryRun ?? false;
-  terminal.out(jsonDocument({ operation: 'update', dryRun, ...rollout, ...summaryOf(review), published }));
 }

@@ -1,94 +1,84 @@
-// Proposes a candidate to the provisioner, plans it and publishes it.
+// Reads the revision that the command applies, and proposes it to the provisioner.
 
-import { pageSize, pagesOf } from '../../../client/pages.js';
-import type { Bundle } from '../../../services/provisioner/offline/profiles.js';
-import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { type Bundle, loadBundle, type ProfileSet } from '../../../services/provisioner/offline/profiles.js';
+import { Change, ChangeServiceService } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import {
-  type BrokenNode,
-  type ProposeRevisionResponse,
-  type PublishRevisionRequest,
-  type PublishRevisionResponse,
-  RevisionServiceService as revisions,
+  ProposeRevisionResponse,
+  RevisionServiceService,
 } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { CommandError, exitCodes } from '../../command-error.js';
-import type { Connection } from '../../connection/connect.js';
-import type { PlanOptions } from '../../connection/plan.js';
-import type { ReportNodes } from '../../presentation/text/progress.js';
+import { CommandError } from '../../command-error.js';
+import { fetchBundle } from '../../connection/revisions.js';
+import type { Call } from '../../rollout/follow.js';
 
-export interface CandidatePlan {
-  /** Covers every confirmed node. */
-  readonly plan: PlanNodesResponse;
-  readonly broken: readonly BrokenNode[];
+export interface Candidate {
+  readonly bundle: Bundle;
+  readonly set: ProfileSet;
+  readonly commit: string;
 }
 
-type Call = Connection<unknown>['call'];
+export interface Undo {
+  readonly change: Change;
+  /** Newest first. */
+  readonly withdrawn: readonly Change[];
+}
+
+/** Returns a stored revision as a candidate. @throws CommandError */
+export async function readStored(call: Call, id: string, commit: string): Promise<Candidate> {
+  const bundle = await fetchBundle({ call }, id);
+  return { bundle, set: (await loadBundle(bundle)).set, commit };
+}
 
 /** Methods reject with a CommandError. */
 export class Proposal {
+  readonly candidate: Candidate;
   /** The provisioner's first answer, on which the review rests. */
   readonly response: ProposeRevisionResponse;
+  readonly undo: Undo | undefined;
   readonly #call: Call;
-  readonly #bundle: Bundle;
 
-  static async open(call: Call, bundle: Bundle): Promise<Proposal> {
-    return new Proposal(call, bundle, await propose(call, bundle));
+  static async open(call: Call, candidate: Candidate): Promise<Proposal> {
+    return new Proposal(call, candidate, await propose(call, candidate.bundle));
   }
 
-  private constructor(call: Call, bundle: Bundle, response: ProposeRevisionResponse) {
+  /** @param typed the ID of the change to undo, or its beginning */
+  static async openUndo(call: Call, typed: string): Promise<Proposal> {
+    const response = await call(ChangeServiceService.proposeUndo, { change: typed });
+    const { proposal = ProposeRevisionResponse.create(), change = Change.create(), withdrawn } = response;
+    const candidate = await readStored(call, proposal.id, response.commit);
+    return new Proposal(call, candidate, proposal, { change, withdrawn });
+  }
+
+  private constructor(call: Call, candidate: Candidate, response: ProposeRevisionResponse, undo?: Undo) {
     this.#call = call;
-    this.#bundle = bundle;
+    this.candidate = candidate;
     this.response = response;
+    this.undo = undo;
   }
 
-  async plan(
-    { allowRemoval = false, force = false }: PlanOptions,
-    report: ReportNodes,
-  ): Promise<CandidatePlan> {
-    const request = { id: this.response.id, pageSize, allowRemoval, force };
-    const fetchPage = async (pageToken: string) => {
-      const { plan = PlanNodesResponse.create(), broken } = await this.#withCandidate(() =>
-        this.#call(revisions.planCandidate, { ...request, pageToken }),
-      );
-      report(plan.nodes.length, plan.total);
-      return { ...plan, broken };
-    };
-    const pages = [];
-    for await (const page of pagesOf(fetchPage)) pages.push(page);
-    const last = pages.at(-1) ?? PlanNodesResponse.create();
-    return {
-      plan: { ...last, nodes: pages.flatMap(({ nodes }) => nodes) },
-      broken: pages.flatMap(({ broken }) => broken),
-    };
+  /** False if the revision is already current and in use. */
+  get publishes(): boolean {
+    const { id, currentId, needsPublishing } = this.response;
+    return id !== currentId || needsPublishing;
   }
 
-  async publish(origin: Pick<PublishRevisionRequest, 'commit' | 'isUndo'>): Promise<PublishRevisionResponse> {
-    const { id, base, outdatedRollouts: stopRollouts } = this.response;
-    try {
-      return await this.#withCandidate(() =>
-        this.#call(revisions.publishRevision, { ...origin, id, base, stopRollouts }),
-      );
-    } catch (error) {
-      if (!(error instanceof CommandError) || error.exitCode !== exitCodes.unreachable) throw error;
-      const advice = `Revision ${shortRevision(id)} may be current, but no rollout was started. Run the command again.`;
-      throw new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode });
-    }
-  }
-
-  /** A member forgets a candidate after a while, and a reconnection can reach another member. */
-  async #withCandidate<T>(work: () => Promise<T>): Promise<T> {
+  /** Runs a call that needs the candidate. A member evicts it after a while, and a reconnection can reach another member. */
+  async withCandidate<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work();
     } catch (error) {
-      const cause = error instanceof CommandError && error.cause;
-      if (!(cause instanceof RpcError) || cause.reason !== 'CANDIDATE_UNKNOWN') throw error;
-      await propose(this.#call, this.#bundle);
+      if (!hasReason(error, 'CANDIDATE_UNKNOWN')) throw error;
+      await propose(this.#call, this.candidate.bundle);
       return await work();
     }
   }
 }
 
+/** Returns true if a call has failed with this reason. */
+export function hasReason(error: unknown, reason: string): boolean {
+  return error instanceof CommandError && error.cause instanceof RpcError && error.cause.reason === reason;
+}
+
 function propose(call: Call, { profilesFile, files }: Bundle): Promise<ProposeRevisionResponse> {
-  return call(revisions.proposeRevision, { files: { profilesFile, files: [...files] } });
+  return call(RevisionServiceService.proposeRevision, { files: { profilesFile, files: [...files] } });
 }

@@ -1,86 +1,131 @@
-// Formats what an admin reads before a revision is published.
+// Collects what an admin reviews before a change, and warns about its risks.
 
-import type { PublicationStatus } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import type {
-  BrokenNode,
-  ProposeRevisionResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
+import { Contexts } from '../../../client/contexts.js';
+import { addressVariable } from '../../../client/settings.js';
+import { columnName, columnProblem } from '../../../services/provisioner/offline/profiles.js';
+import type { ChangeOptions } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import type { NodePlan } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { shortCommit } from '../../presentation/describe/revisions.js';
-import { changeLines } from '../../presentation/plan/lines.js';
-import { colourise } from '../../presentation/text/style.js';
-import type { View } from '../../presentation/text/view.js';
-import { indented } from '../../presentation/text/wrap.js';
-import { type Changes, diffLines, fileLines } from './changes.js';
-import type { CandidatePlan } from './proposal.js';
+import { quote } from '../../../shared/text.js';
+import { UsageError } from '../../command-error.js';
+import { checkFilter } from '../../connection/names.js';
+import { warnAboutObstacle } from '../../connection/obstacle.js';
+import { failedElsewhere, planApiOf } from '../../connection/plan.js';
+import { filterOf, hasFilter } from '../../options/node-filter.js';
+import { withNodeProgress } from '../../presentation/text/progress.js';
+import { warnAbout, warnAboutFailuresElsewhere, warnAboutNodes } from '../../rollout/update-warnings.js';
+import { warnOnce } from '../../terminal.js';
+import { type Comparison, compareWithCurrent } from './comparison.js';
+import type { Proposal } from './proposal.js';
+import type { ChangePlan, Context } from './runner.js';
 
-export interface Review extends CandidatePlan, Changes {
-  readonly proposal: ProposeRevisionResponse;
-  readonly commit: string;
+export interface Review extends ChangePlan, Comparison {
+  readonly proposal: Proposal;
+  readonly options: ChangeOptions;
+  readonly status: GetStatusResponse;
+  readonly addresses: readonly string[];
+  /** Undefined if no context supplies the address or the certificate. */
+  readonly contextName: string | undefined;
   readonly hasFilter: boolean;
-  readonly publication: PublicationStatus | undefined;
-  /** The nodes that the rollout would update. */
+  /** The configured nodes that the rollout would update. */
   readonly selected: readonly string[];
+  /** The nodes that cannot be planned, because a secret is missing. */
+  readonly withoutSecret: readonly string[];
 }
 
-const maxListedNodes = 10;
-
-export function reviewText(review: Review, isFull: boolean, view: View): string {
-  const { plan, diff, files } = review;
-  const sections = [
-    [headline(review), ...fileLines(files, isFull)],
-    titled('Compared with the current revision:', diffLines(diff, isFull)),
-    titled(
-      'Compared with what the nodes have:',
-      plan.nodes.length > 0 ? changeLines(plan, isFull, view) : [],
-    ),
-    brokenLines(review.broken, isFull, view),
-    consequences(review),
-  ];
-  return sections
-    .filter((lines) => lines.length > 0)
-    .map((lines) => `${lines.join('\n')}\n`)
-    .join('\n');
+/** Checks the filters, and plans the change. @throws CommandError */
+export async function prepareReview(
+  proposal: Proposal,
+  options: ChangeOptions,
+  status: GetStatusResponse,
+  context: Context,
+): Promise<Review> {
+  const { flags, provisioner, terminal, runner } = context;
+  await checkFilters(proposal, context);
+  for (const warning of proposal.response.warnings) warnOnce(terminal, printable(warning));
+  const planned = await withNodeProgress(terminal, 'Planning', (report) =>
+    runner.plan(proposal, options, report),
+  );
+  const comparison = proposal.publishes
+    ? await compareWithCurrent(
+        provisioner,
+        proposal.response.currentId,
+        proposal.candidate,
+        planned,
+        terminal,
+      )
+    : { files: [], diff: undefined };
+  const { nodes, updatesEnabled } = planned.plan;
+  const outOfScope = new Set(planned.outOfScope);
+  return {
+    ...planned,
+    ...comparison,
+    proposal,
+    options,
+    status,
+    addresses: provisioner.target.addresses,
+    contextName: contextNameOf(context),
+    hasFilter: hasFilter(flags),
+    selected: updatesEnabled
+      ? namesOf(nodes.filter((node) => node.selected && !outOfScope.has(node.identity)))
+      : [],
+    withoutSecret: namesOf(nodes.filter(({ leftOutReason }) => leftOutReason === 'SECRET_MISSING')),
+  };
 }
 
-function titled(title: string, lines: readonly string[]): string[] {
-  return lines.length > 0 ? [title, ...lines] : [];
+/** Prints a warning for each risk of the update. */
+export async function warnAboutReview(review: Review, { provisioner, terminal }: Context): Promise<void> {
+  const { nodes, updatesEnabled } = review.plan;
+  if (!updatesEnabled) return;
+  const selected = new Set(review.selected);
+  const outOfScope = new Set(review.outOfScope);
+  const inScope = nodes
+    .filter(({ identity }) => !outOfScope.has(identity))
+    .map(({ identity, modifiedCount = 0, clone }) => ({
+      identity,
+      hasLocalEdits: modifiedCount > 0,
+      isCloned: clone !== undefined,
+    }));
+  const updated = inScope.filter(({ identity }) => selected.has(identity));
+  warnAboutNodes(updated, inScope, new Map(nodes.map((node) => [node.identity, node])), terminal);
+  const failed = namesOf(nodes.filter((node) => node.repeatsFailure && !selected.has(node.identity)));
+  warnAbout('the same content has already failed on', failed, terminal);
+  if (selected.size === 0) return;
+  if (review.hasFilter) {
+    const plan = { nodes: nodes.filter(({ identity }) => selected.has(identity)) };
+    const others = await failedElsewhere(planApiOf(provisioner), plan);
+    warnAboutFailuresElsewhere(
+      others.filter((identity) => !failed.includes(identity)),
+      terminal,
+    );
+  }
+  if (!review.status.profiles?.publication?.whyNone) await warnAboutObstacle(provisioner, terminal, true);
 }
 
-function headline({ proposal: { id, currentId }, commit, publication }: Review): string {
-  const name = `Revision ${shortRevision(id)}${commit && ` (commit ${shortCommit(commit)})`}`;
-  if (currentId === '') return `${name} is the site's first:`;
-  if (currentId !== id) return `${name} replaces ${printable(shortRevision(currentId))}:`;
-  return publication?.isRestored
-    ? `${name} is the one that was restored. Publish it only if it is your latest revision.`
-    : `${name} is current, but is not in use: ${printable(publication?.whyNone ?? '')}`;
+/** The filters on the data file apply to the candidate's. */
+async function checkFilters(
+  { candidate }: Proposal,
+  { flags, provisioner, terminal }: Context,
+): Promise<void> {
+  const filter = filterOf(flags);
+  for (const { column } of filter.data) {
+    const problem = columnProblem(columnName(column), candidate.set.data?.columns);
+    if (problem !== undefined)
+      throw new UsageError(`cannot filter by the column ${quote(column)}: ${problem}`);
+  }
+  for (const warning of await checkFilter(planApiOf(provisioner), { ...filter, data: [] }))
+    warnOnce(terminal, warning);
 }
 
-function brokenLines(broken: readonly BrokenNode[], isFull: boolean, view: View): string[] {
-  const reasons = [...new Set(broken.map(({ reason }) => reason))];
-  return reasons.flatMap((reason) => {
-    const names = broken.filter((node) => node.reason === reason).map(({ identity }) => printable(identity));
-    const shown = isFull ? names : names.slice(0, maxListedNodes);
-    const more = names.length > shown.length ? ', … (--full lists all)' : '';
-    const text = `The revision breaks ${count(names.length, 'configured node')} (${printable(reason)}):`;
-    return [colourise({ text, style: 'bad' }, view), ...indented(shown.join(', ') + more, 4, view.columns)];
-  });
+function contextNameOf({ flags, provisioner, terminal: { env } }: Context): string | undefined {
+  if (flags.context !== undefined) return flags.context;
+  const hasAddress = Boolean(flags.provisioner ?? env[addressVariable.provisioner]);
+  const hasCertificate = Boolean(flags.tlsCert ?? env.SLIPWAY_TLS_CERT);
+  if (hasAddress && (hasCertificate || provisioner.target.tls === undefined)) return undefined;
+  return env.SLIPWAY_CONTEXT?.trim() || Contexts.of(env)?.currentName();
 }
 
-function consequences({ proposal, plan, selected, hasFilter }: Review): string[] {
-  const filtered = plan.nodes.filter((node) => node.selected).length - selected.length;
-  return [
-    `New, waiting and reprovisioned machines receive the revision at once${hasFilter ? ', whatever the filters are' : ''}.`,
-    ...proposal.outdatedRollouts.map(
-      (id) => `Rollout ${printable(id)} will stop, because the revision changes its remaining nodes.`,
-    ),
-    ...(hasFilter && plan.updatesEnabled && filtered > 0
-      ? [`The filters leave out ${count(filtered, 'node')}. To update them later, apply again.`]
-      : []),
-    ...(plan.updatesEnabled
-      ? []
-      : ['Updates need node_keys, which is off. Use "slipway reprovision" afterwards.']),
-  ];
+function namesOf(nodes: readonly NodePlan[]): string[] {
+  return nodes.map(({ identity }) => identity);
 }

@@ -8,17 +8,19 @@ import { editedPaths } from '../describe/installation.js';
 import { sentence } from '../text/sentence.js';
 import type { Style } from '../text/style.js';
 
-/** A node's result, with lost profiles and the local edits of unchanged nodes set apart. */
-export type Section = PlanResult | 'MODIFIED' | 'PROFILE_LOST' | 'SECRET_MISSING';
+/** A node's result, with lost profiles, frozen nodes and the local edits of unchanged nodes set apart. */
+export type Section = PlanResult | 'MODIFIED' | 'PROFILE_LOST' | 'SECRET_MISSING' | 'FROZEN';
 
 /** Returns the section that lists and counts the node. */
 export function sectionOf({
   result,
   reason,
+  leftOutReason,
   modifiedPaths,
   modifiedCount = modifiedPaths.length,
 }: NodePlan): Section {
   if (reason === 'PROFILE_LOST' || reason === 'SECRET_MISSING') return reason;
+  if (leftOutReason === 'FROZEN') return leftOutReason;
   return result === PlanResult.UNCHANGED && modifiedCount > 0 ? 'MODIFIED' : result;
 }
 
@@ -158,6 +160,7 @@ export const sections: readonly (readonly [Section, string, Style])[] = [
   [PlanResult.FAILED, 'would fail', 'bad'],
   [PlanResult.REFUSED, 'would be refused', 'bad'],
   [PlanResult.DEFERRED, 'would be deferred', 'busy'],
+  ['FROZEN', 'frozen', 'title'],
   [PlanResult.UNKNOWN, 'unknown', 'title'],
   ['MODIFIED', 'modified locally', 'busy'],
   [PlanResult.UNCHANGED, 'unchanged', 'quiet'],

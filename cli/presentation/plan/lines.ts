@@ -62,8 +62,12 @@ export function planLines(plan: PlanNodesResponse, layout: PlanLayout, view: Vie
   ];
 }
 
-/** Returns the groups of nodes and the summary, without advice on how to apply them. */
-export function changeLines(plan: PlanNodesResponse, isFull: boolean, view: View): string[] {
+/**
+ * Returns the groups of nodes and the summary, without advice on how to apply them.
+ *
+ * @param omitted the number of unchanged nodes that the plan does not list
+ */
+export function changeLines(plan: PlanNodesResponse, isFull: boolean, view: View, omitted = 0): string[] {
   const shorten = <T>(items: readonly T[], kind: keyof typeof limits, format: (item: T) => string[]) => {
     const shown = isFull ? items : items.slice(0, limits[kind]);
     const hidden = items.length - shown.length;
@@ -104,11 +108,11 @@ export function changeLines(plan: PlanNodesResponse, isFull: boolean, view: View
     '',
   ]);
   const totals = sections.flatMap(([result, title]) => {
-    const { length } = withResult(result);
+    const length = withResult(result).length + (result === PlanResult.UNCHANGED ? omitted : 0);
     return length > 0 ? [`${length} ${title}`] : [];
   });
   const revision = plan.revision && ` at revision ${printable(shortRevision(plan.revision))}`;
-  const summary = `Planned ${count(plan.nodes.length, 'node')}${revision}: ${totals.join(', ')}.`;
+  const summary = `Planned ${count(plan.nodes.length + omitted, 'node')}${revision}: ${totals.join(', ')}.`;
   return [...body, ...findings, summary];
 }
 
@@ -165,6 +169,7 @@ function noteLines(node: NodePlan): string[] {
 
 function detailsOf(node: NodePlan): string[] {
   const { reason, message } = node;
+  if (sectionOf(node) === 'FROZEN') return [`Reason: ${joinLines(message)}`];
   const changes = pathChanges(node);
   const width = Math.max('changed'.length, ...changes.map(([change]) => change.length));
   const paths = changes.map(([change, path]) => `${change.padEnd(width)}  ${path}`);

@@ -1,7 +1,7 @@
 // Compares a candidate with the current revision: their files, and the text that each gives the nodes.
 
 import { pageSize } from '../../../client/pages.js';
-import { type Bundle, loadBundle, type ProfileSet } from '../../../services/provisioner/offline/profiles.js';
+import { type Bundle, loadBundle } from '../../../services/provisioner/offline/profiles.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { NodeFilter, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
@@ -25,12 +25,15 @@ import {
   withNodeProgress,
 } from '../../presentation/text/progress.js';
 
+import type { Candidate } from './proposal.js';
+import type { ChangePlan } from './runner.js';
+
 export interface FileChange {
   readonly path: string;
   readonly change: 'ADDED' | 'CHANGED' | 'REMOVED';
 }
 
-export interface Changes {
+export interface Comparison {
   readonly files: readonly FileChange[];
   /** Undefined if there is no current revision to compare with. */
   readonly diff: DiffReport | undefined;
@@ -49,20 +52,22 @@ const diffLimits = { ...defaultLimits, groups: 1_000 };
 export async function compareWithCurrent(
   connection: Connection<unknown>,
   currentId: string,
-  candidate: { readonly bundle: Bundle; readonly set: ProfileSet; readonly plans: readonly NodePlan[] },
+  candidate: Pick<Candidate, 'bundle' | 'set'>,
+  { plan, omitted }: ChangePlan,
   terminal: ProgressTerminal,
-): Promise<Changes> {
+): Promise<Comparison> {
   let files = changedFiles([], candidate.bundle.files);
   if (currentId === '') return { files, diff: undefined };
   try {
     const current = await fetchBundle(connection, currentId);
     files = changedFiles(current.files, candidate.bundle.files);
     const { set } = await loadBundle(current);
-    const affected = candidate.plans.filter(wasEvaluated).map(({ identity }) => identity);
+    const affected = plan.nodes.filter(wasEvaluated).map(({ identity }) => identity);
     const diff = await withNodeProgress(terminal, 'Comparing the text', (report) =>
       compareNodes(set, candidate.set, inputsOf(connection, affected, report), diffLimits),
     );
-    return { files, diff: { ...diff, unchanged: diff.unchanged + candidate.plans.length - affected.length } };
+    const unaffected = omitted + plan.nodes.length - affected.length;
+    return { files, diff: { ...diff, unchanged: diff.unchanged + unaffected } };
   } catch (error) {
     if (!(error instanceof CommandError || error instanceof ConfigError)) throw error;
     const why = error instanceof DiffLimitError ? `it exceeds its limit of ${error.limit}` : error.message;

@@ -1,0 +1,92 @@
+// The interface through which `slipway apply` plans and follows a change, with a provisioner of any release.
+
+import {
+  type Change,
+  ChangeOptions,
+  type LeftOutCounts,
+  type PlanChangeResponse,
+} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { toDuration } from '../../../shared/grpc/time.js';
+import { filterOf } from '../../options/node-filter.js';
+import type { ReportNodes } from '../../presentation/text/progress.js';
+import { sumLeftOut } from '../../rollout/left-out.js';
+import { type Provisioner, type RolloutFlags, waitMsOf } from '../../rollout/start.js';
+import type { Terminal } from '../../terminal.js';
+import type { Proposal } from './proposal.js';
+
+export interface Flags extends RolloutFlags {
+  readonly revision?: string;
+  readonly undo?: string;
+  readonly undoOnFailure?: true;
+  readonly allowBreaking?: true;
+  readonly full?: true;
+}
+
+/** One run of the command. */
+export interface Context {
+  readonly flags: Flags;
+  readonly args: readonly string[];
+  readonly provisioner: Provisioner;
+  readonly terminal: Terminal;
+  readonly runner: ChangeRunner;
+}
+
+/** All pages of a change's plan. */
+export interface ChangePlan extends PlanChangeResponse {
+  readonly plan: PlanNodesResponse;
+  readonly leftOut: LeftOutCounts;
+}
+
+/** Methods reject with a CommandError. A change has no ID if the provisioner does not store it. */
+export interface ChangeRunner {
+  plan(proposal: Proposal, options: ChangeOptions, report: ReportNodes): Promise<ChangePlan>;
+  /**
+   * Applies the proposal, and returns once the change has a rollout or has ended.
+   *
+   * @param interrupt stops the change when it is aborted
+   * @param onStarted is called once the revision is current
+   */
+  start(
+    proposal: Proposal,
+    options: ChangeOptions,
+    interrupt: AbortSignal,
+    onStarted: (change: Change) => void,
+  ): Promise<Change>;
+  stop(change: Change): Promise<unknown>;
+  /** Returns the change once it is no longer active. Call it after its rollout has ended. */
+  untilEnded(change: Change, interrupt: AbortSignal): Promise<Change>;
+}
+
+/** Converts the flags. The provisioner has the same defaults as the command. */
+export function optionsOf(flags: Flags, { undo }: Proposal): ChangeOptions {
+  const { batch } = flags;
+  return ChangeOptions.create({
+    filter: filterOf(flags),
+    from: flags.from ?? '',
+    batchSize: batch !== undefined && 'nodes' in batch ? batch.nodes : 0,
+    batchPercent: batch !== undefined && 'percent' in batch ? batch.percent : 0,
+    maxFailures: flags.maxFailures ?? 0,
+    wait: toDuration(waitMsOf(flags)),
+    force: flags.force === true,
+    allowRemoval: flags.allowRemoval === true,
+    allowBreaking: flags.allowBreaking === true,
+    undoOnFailure: flags.undoOnFailure === true,
+    undo: undo?.change.id ?? '',
+  });
+}
+
+/** Joins the lists of the pages, and adds up their numbers. */
+export function joinPages(pages: readonly PlanChangeResponse[]): ChangePlan {
+  const last = pages.at(-1)?.plan ?? PlanNodesResponse.create();
+  return {
+    plan: { ...last, nodes: pages.flatMap(({ plan }) => plan?.nodes ?? []) },
+    omitted: pages.reduce((sum, { omitted }) => sum + omitted, 0),
+    broken: pages.flatMap(({ broken }) => broken),
+    outOfScope: pages.flatMap(({ outOfScope }) => outOfScope),
+    admitted: pages.flatMap(({ admitted }) => admitted),
+    booting: pages.flatMap(({ booting }) => booting),
+    leftOut: sumLeftOut(pages.map(({ leftOut }) => leftOut)),
+    matching: pages.reduce((sum, { matching }) => sum + matching, 0),
+  };
+}
