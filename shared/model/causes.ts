@@ -298,7 +298,6 @@ export const runFailures = {
   PROVISIONING_ENABLED: {
     meaning: 'the configuration would leave the node in provisioning mode',
     remedy: step('EDIT', 'Make SOURCE set "plugin.choria.server.provision": "false"'),
-    endsWithEdit: true,
   },
   RESTARTED_UNCONFIGURED: {
     meaning: 'the node restarted but is still in provisioning mode',

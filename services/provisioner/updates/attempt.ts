@@ -39,7 +39,7 @@ export function attemptOf(
   if (fault !== undefined) return { finish: failed('SITE_UNAVAILABLE', fault), transientFault: 'SITE' };
   const isFinal = finalRefusals.includes(error?.reason ?? '') || finalCodes.includes(error?.code ?? '');
   return {
-    finish: finishOf(outcome, awaitsCheckIn),
+    finish: finishOf(outcome, kind, awaitsCheckIn),
     transientFault: isTransient(outcome) && !isFinal ? 'NODE' : undefined,
     reachedRestart: lastStep === 'RESTART',
   };
@@ -77,7 +77,7 @@ export function failed(reason: string, message: string): Finish {
   return { state: 'FAILED', reason, message };
 }
 
-function finishOf(outcome: Outcome, awaitsCheckIn: boolean): Finish {
+function finishOf(outcome: Outcome, kind: UpdateTask['kind'], awaitsCheckIn: boolean): Finish {
   if (awaitsCheckIn && outcome.kind === 'FAILED' && outcome.reason === 'UNREACHABLE')
     return failed(outcome.reason, `the node did not check in during the wait: ${outcome.message}`);
   switch (outcome.kind) {
@@ -87,7 +87,10 @@ function finishOf(outcome: Outcome, awaitsCheckIn: boolean): Finish {
     case 'REFUSED':
       return failed(outcome.reason, outcome.message);
     case 'DEFERRED':
-      return failed('DEFERRED', outcome.message);
+      return failed(
+        kind === 'update' && outcome.cause === 'PROFILE_DEFERRED' ? 'FROZEN' : 'DEFERRED',
+        outcome.message,
+      );
     case 'CANCELLED':
       return failed('CANCELLED', `the run was cancelled: ${outcome.cause}`);
     case 'SKIPPED_STALE':

@@ -12,7 +12,11 @@ import { type RolloutRequest, Rollouts } from '../../../services/provisioner/cha
 import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import { parseFingerprint } from '../../../services/provisioner/model/fingerprint.js';
 import type { Member } from '../../../services/provisioner/model/member.js';
-import type { NodeRecord, RecordedUpdate } from '../../../services/provisioner/model/node-record.js';
+import {
+  isOpen,
+  type NodeRecord,
+  type RecordedUpdate,
+} from '../../../services/provisioner/model/node-record.js';
 import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
 import type { NodePresence, PresenceProbe } from '../../../services/provisioner/transport/presence.js';
 import type { Obstacle } from '../../../shared/grpc/obstacle.js';
@@ -52,6 +56,10 @@ export class RolloutSite {
   /** The current content of every node. */
   fingerprint = '';
   workMs = 2_000;
+  /** Applies to the members that start afterwards. */
+  catchUpMs = 0;
+  /** The nodes whose failure a driver has noted, each with the run. */
+  readonly notedFailures: [identity: string, runId: string][] = [];
   readonly #members = new Set<Member>();
   readonly #busy = new Set<string>();
 
@@ -89,7 +97,8 @@ export class RolloutSite {
       evaluator: { fingerprint: async () => parseFingerprint(this.fingerprint) },
       revision: () => this.revision,
       storeId: () => 'log',
-      catchUpMs: 0,
+      catchUpMs: this.catchUpMs,
+      noteFailure: async (...failure) => void this.notedFailures.push(failure),
       events: { publish: (event) => void this.events.push(event) },
       membership: {
         self,
@@ -145,23 +154,31 @@ export class RolloutSite {
     this.records.set(identity, { ...(this.records.get(identity) as NodeRecord), ...change });
   }
 
-  #receive(rollout: Rollout, { identity, ifBootId }: NodeRequest): string | Refusal {
+  #receive(rollout: Rollout, { identity, ifBootId, revision }: NodeRequest): string | Refusal {
     const { bootId, update, state } = this.records.get(identity) as NodeRecord;
-    const answer = this.answers[identity]?.(() => this.#execute(rollout, identity));
+    const answer = this.answers[identity]?.(() => this.#execute(rollout, identity, revision));
     if (answer !== undefined) return answer;
+    if (rollout.operation === 'UPDATE' && state !== 'CONFIRMED') return refusal('PROVISIONING');
     if (rollout.operation === 'UPDATE')
-      return update?.state === 'PENDING' ? update.runId : this.#execute(rollout, identity);
+      return isOpen(update) ? update.runId : this.#execute(rollout, identity, revision);
     if (state === 'SHUT_DOWN') return refusal('UNREACHABLE');
     // A node that has rebooted answers before its record shows the new boot.
     if (ifBootId !== undefined && (ifBootId !== bootId || this.#busy.has(identity)))
       return refusal('BOOT_CHANGED');
-    return this.#execute(rollout, identity);
+    return this.#execute(rollout, identity, revision);
   }
 
-  #execute({ operation }: Rollout, identity: string): string {
+  #execute({ id, operation }: Rollout, identity: string, revision: string): string {
     const { bootId } = this.records.get(identity) as NodeRecord;
     const runId = newRunId();
-    const update = { runId, state: 'PENDING', reason: '', message: '' } as RecordedUpdate;
+    const update = {
+      runId,
+      rollout: id,
+      revision,
+      state: 'PENDING',
+      reason: '',
+      message: '',
+    } as RecordedUpdate;
     const end = this.ends[identity] ?? {};
     const success: Record<typeof operation, Partial<NodeRecord>> = {
       PROVISION: { state: 'CONFIRMED', confirmed: { at: 0, runId } },

@@ -4,13 +4,16 @@
 import {
   type Fingerprint,
   failedDryRun,
+  frozen,
   isPlanned,
   parseFingerprint,
   withoutSecret,
 } from '../../model/fingerprint.js';
-import { isOpen, type NodeRecord } from '../../model/node-record.js';
+import { findRun, isOpen, type NodeRecord, type NodeState } from '../../model/node-record.js';
 import type { RolloutContext } from './context.js';
 import { maxLookahead } from './lookahead-size.js';
+import { isNewMachine } from './new-machines.js';
+import { frozenResult, skipped } from './operations.js';
 import { missedUpdateOf } from './pending-updates.js';
 import { catchUpDeadline, type NodeResult, type Rollout, untouchedCount } from './rollout.js';
 import { type SelectedNode, withAbsenceEnded } from './transitions.js';
@@ -18,10 +21,22 @@ import { type SelectedNode, withAbsenceEnded } from './transitions.js';
 /** A node is probed for this long after each check-in. The probe makes discovery hold the stream of the next one. */
 const recentMs = 60_000;
 
-const refusals = {
-  SUPERSEDED: 'the node has returned, but a later rollout, update or provisioning takes precedence',
-  PLAN_CHANGED: 'the node has returned, but its content is not known to be what was planned',
+const results = {
+  SUPERSEDED: {
+    result: 'UNFINISHED',
+    reason: 'SUPERSEDED',
+    message: 'the node has returned, but a later rollout, update or provisioning takes precedence',
+  },
+  PLAN_CHANGED: {
+    result: 'UNFINISHED',
+    reason: 'PLAN_CHANGED',
+    message: 'the node has returned, but its content is not known to be what was planned',
+  },
+  FROZEN: frozenResult,
 } as const;
+
+/** A machine in these states gets the current revision with its next run. */
+const unconfiguredStates: readonly NodeState[] = ['FAILED', 'REFUSED', 'DEFERRED'];
 
 export class CatchUp {
   readonly #context: RolloutContext;
@@ -50,10 +65,7 @@ export class CatchUp {
       for (const [record, node] of await this.#reachable(awaited)) {
         const decision = await this.#decide(rollout, later, node, record);
         if (decision === 'WAIT') continue;
-        const result =
-          decision === 'UPDATE'
-            ? undefined
-            : ({ result: 'UNFINISHED', reason: decision, message: refusals[decision] } as const);
+        const result = decision === 'UPDATE' ? undefined : results[decision];
         if (decision === 'PLAN_CHANGED') this.#context.noteMissed(node.identity, missedUpdateOf(rollout));
         await this.#readmit(rollout.id, node, result, onReopened);
       }
@@ -61,11 +73,18 @@ export class CatchUp {
   }
 
   /** Returns the result of an absent node that can never receive the update, even if it returns. */
-  #resultWithoutNode({ startedAt }: Rollout, { identity }: SelectedNode): NodeResult | undefined {
+  #resultWithoutNode({ startedAt, change }: Rollout, { identity }: SelectedNode): NodeResult | undefined {
     if (this.#context.isGone(identity))
       return { result: 'SKIPPED', reason: 'NAME_GONE', message: 'the name was retired or forgotten' };
-    if ((this.#context.ownRecord(identity)?.confirmed?.at ?? 0) <= startedAt) return undefined;
-    return { result: 'UNFINISHED', reason: 'SUPERSEDED', message: refusals.SUPERSEDED };
+    const record = this.#context.ownRecord(identity);
+    if (record === undefined) return undefined;
+    if (change !== undefined && unconfiguredStates.includes(record.state))
+      return skipped('PROVISIONING', "the node's run has ended without configuring it");
+    const { confirmed } = record;
+    if (confirmed === undefined) return undefined;
+    // A run that began before the rollout may have delivered the earlier content, however late it was confirmed.
+    const beganAt = findRun(record, confirmed.runId)?.startedAt ?? confirmed.at;
+    return beganAt > startedAt ? results.SUPERSEDED : undefined;
   }
 
   #isWaiting(rollout: Rollout): boolean {
@@ -90,16 +109,20 @@ export class CatchUp {
     later: readonly Rollout[],
     { position }: SelectedNode,
     record: NodeRecord,
-  ): Promise<'UPDATE' | 'WAIT' | keyof typeof refusals> {
+  ): Promise<'UPDATE' | 'WAIT' | keyof typeof results> {
     const { store, evaluator } = this.#context;
     const { identity, update } = record;
     const isOther = update?.rollout !== rollout.id && update?.reason !== 'UNREACHABLE';
     if (isOther && (update?.requestedAt ?? 0) > rollout.startedAt) return 'SUPERSEDED';
-    const planned = parseFingerprint((await store.fingerprints(rollout, [position]))[0]);
+    const [fingerprint] = await store.fingerprints(rollout, [position]);
+    const planned = parseFingerprint(fingerprint);
     if (await this.#isRepeated(later, identity, planned)) return 'SUPERSEDED';
-    if (planned?.digest === '' || planned?.digest === failedDryRun.digest) return 'PLAN_CHANGED';
-    const actual = await evaluator.fingerprint(record, planned?.source === 'helper');
-    if (!actual?.digest) return 'PLAN_CHANGED';
+    const isUnknown = planned?.digest === '' || planned?.digest === failedDryRun.digest;
+    const actual = await evaluator.fingerprint(record, planned?.source === 'helper' && !isUnknown);
+    if (actual?.digest === frozen.digest) return 'FROZEN';
+    if (isNewMachine(rollout, fingerprint))
+      return actual?.digest === withoutSecret.digest ? 'WAIT' : 'UPDATE';
+    if (isUnknown || !actual?.digest) return 'PLAN_CHANGED';
     if (actual.digest === failedDryRun.digest || actual.digest === withoutSecret.digest) return 'WAIT';
     const isSame = planned ? isPlanned(planned, actual) : rollout.revision === this.#context.revision();
     return isSame ? 'UPDATE' : 'PLAN_CHANGED';

@@ -7,8 +7,11 @@ import { clip } from '../../../../shared/text.js';
 import type { RolloutContext } from './context.js';
 import { Lookahead } from './lookahead.js';
 import { operations } from './operations.js';
+import { type OtherUpdate, OtherUpdates } from './other-updates.js';
 import { absentPositions, isActive, isRestored, type Rollout, type Stop, untouchedCount } from './rollout.js';
 import { entriesPerPage } from './rollout-store.js';
+import { stillChanging } from './selected-nodes.js';
+import { type Occupant, Slots } from './slots.js';
 import {
   draining,
   type End,
@@ -16,14 +19,16 @@ import {
   failureStop,
   maxMessageBytes,
   stopping,
-  widthOf,
   withAbsent,
   withEnd,
   withOpened,
+  withOtherFailure,
 } from './transitions.js';
-import { Window } from './window.js';
+import { type Task, Window } from './window.js';
 
 const pollIntervalMs = 500;
+/** Two rollouts that have claimed the same slot both give it up. The later one then waits for this long. */
+const collisionBackoffMs = 2 * pollIntervalMs;
 
 const restored: Stop = {
   reason: 'RESTORED',
@@ -37,7 +42,10 @@ export class Driver {
   readonly #context: RolloutContext;
   readonly #id: string;
   readonly #lookahead: Lookahead;
+  readonly #others: OtherUpdates;
   #window: Window | undefined;
+  /** Until when no node is opened, in monotonic milliseconds. */
+  #backoffUntil = Number.NEGATIVE_INFINITY;
   /** Since when no run can start, in monotonic milliseconds. */
   #blockedSince: number | undefined;
 
@@ -46,6 +54,7 @@ export class Driver {
     this.#context = context;
     this.#id = id;
     this.#lookahead = new Lookahead(context);
+    this.#others = new OtherUpdates(context);
     if (isRequested) this.#blockedSince = Number.NEGATIVE_INFINITY;
   }
 
@@ -117,19 +126,54 @@ export class Driver {
         absent.reduce((next, node) => withAbsent(next, node, node.message), it),
       );
     }
-    const abandoned = await window.stillChanging(rollout);
+    const abandoned = await stillChanging(this.#context, rollout);
     if (abandoned.length < (rollout.abandoned?.length ?? 0))
-      rollout = await this.#save((it) => ({ ...it, abandoned }));
-    const { ready, others } = this.#lookahead.take(
-      widthOf(rollout) - window.occupiedSlots - abandoned.length,
-    );
-    if (ready.length > 0)
-      rollout = await this.#save((it) =>
-        it.stop ? it : withOpened(it, [...ready, ...others], ready.length),
-      );
-    await window.load(rollout);
-    await window.send(() => this.#save());
+      rollout = await this.#save((it) => ({ ...it, abandoned: abandoned.map(({ position }) => position) }));
+    rollout = await this.#open(window, rollout, abandoned);
+    await window.send(async () => {
+      await this.#resolveCollisions(window, rollout, abandoned);
+      return await this.#save();
+    });
     return rollout;
+  }
+
+  async #open(window: Window, before: Rollout, abandoned: readonly Occupant[]): Promise<Rollout> {
+    const running = await this.#otherUpdates(window, before);
+    if (this.#context.clock.monotonic() < this.#backoffUntil) return before;
+    const slots = new Slots(before, [...window.begun, ...window.unsent, ...abandoned, ...running]);
+    const { ready, others } = this.#lookahead.take(slots);
+    if (ready.length === 0) return before;
+    const rollout = await this.#save((it) =>
+      it.stop ? it : withOpened(it, [...ready, ...others], ready.length),
+    );
+    await window.load(rollout, ready);
+    return rollout;
+  }
+
+  /**
+   * Puts back the unsent nodes whose slot another rollout has taken meanwhile. Each driver stores its claims before
+   * this check, so at least one of two finds the other's.
+   */
+  async #resolveCollisions(window: Window, rollout: Rollout, abandoned: readonly Occupant[]): Promise<void> {
+    const running = await this.#otherUpdates(window, rollout);
+    if (running.length === 0) return;
+    const slots = new Slots(rollout, [...window.begun, ...abandoned, ...running]);
+    const excess = window.unsent.filter((task) => !slots.take(task));
+    if (excess.length === 0) return;
+    for (const task of excess) window.putBack(task);
+    // The IDs of rollouts sort by time.
+    const earlier = new Set(running.flatMap((each) => each.rollout ?? []).filter((id) => id < this.#id));
+    this.#backoffUntil = this.#context.clock.monotonic() + earlier.size * collisionBackoffMs;
+  }
+
+  /** Returns the other updates that take slots, and stops the rollout if one has failed as its first node. */
+  async #otherUpdates(window: Window, rollout: Rollout): Promise<readonly OtherUpdate[]> {
+    const { running, failed } = await this.#others.find(rollout, [
+      ...window.unsent,
+      ...this.#lookahead.upcoming,
+    ]);
+    if (failed !== undefined) await this.#save((it) => withOtherFailure(it, failed.identity));
+    return running;
   }
 
   /** Waits out a brief obstacle, such as the start of a provisioner. */
@@ -151,6 +195,7 @@ export class Driver {
     });
     while (endings.length > 0) {
       const page = endings.splice(0, entriesPerPage);
+      await Promise.all(page.map(({ task, end }) => this.#noteFailure(task, end)));
       rollout = await this.#save((it) => page.reduce((next, { task, end }) => withEnd(next, task, end), it));
       const released = page.filter(
         ({ end }) => end.kind === 'UNTOUCHED' || end.result.result !== 'UNFINISHED',
@@ -160,6 +205,13 @@ export class Driver {
       );
     }
     return rollout;
+  }
+
+  /** It precedes the result, so that a reader of the result also finds the failure in the site's index. */
+  async #noteFailure({ identity, held }: Task, end: End): Promise<void> {
+    if (end.kind !== 'RESULT' || end.result.result !== 'FAILED') return;
+    if (held?.claim.operation === 'UPDATE' && held.claim.receipt)
+      await this.#context.noteFailure?.(identity, held.claim.receipt);
   }
 
   /** Returns false if the rollout still has work. */

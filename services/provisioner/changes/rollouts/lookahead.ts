@@ -8,14 +8,20 @@ import type { NodePresence } from '../../transport/presence.js';
 import type { RolloutSite } from './context.js';
 import type { Ending } from './endings.js';
 import { lookaheadSize, minLookahead } from './lookahead-size.js';
+import { awaitsFirstConfiguration } from './new-machines.js';
 import { canBeAbsent } from './operations.js';
+import type { UpcomingNode } from './other-updates.js';
 import { type Rollout, untouchedPositions } from './rollout.js';
-import type { SelectedNode } from './transitions.js';
+import { profileOf, type Slots } from './slots.js';
+import type { PlacedNode, SelectedNode } from './transitions.js';
 
 /** Times are monotonic. */
 interface Candidate extends SelectedNode {
   record?: NodeRecord | undefined;
-  state: 'NEW' | NodePresence;
+  readonly plannedProfile: string | undefined;
+  profile: string;
+  /** BOOTING means that the rollout waits for the node's first configuration. */
+  state: 'NEW' | 'BOOTING' | NodePresence;
   /** When the node entered this state, and when a probe last confirmed it. */
   since: number;
   probedAt: number;
@@ -53,6 +59,11 @@ export class Lookahead {
     this.#site = site;
   }
 
+  /** The rollout's next nodes, as of the last refresh. */
+  get upcoming(): readonly UpcomingNode[] {
+    return this.#candidates;
+  }
+
   /** Follows the rollout's untouched nodes, and starts the probes that are due. @throws the store's error */
   async refresh(rollout: Rollout): Promise<void> {
     const { clock } = this.#site;
@@ -62,22 +73,20 @@ export class Lookahead {
       .filter(({ dueAt }) => dueAt <= now)
       .sort((a, b) => a.dueAt - b.dueAt)
       .slice(0, maxProbesAtOnce);
-    // An overdue node may have a new address or state.
-    await this.#readRecords(
-      due.filter(({ state, record }) => state === 'NEW' || state === 'OVERDUE' || isActivating(record)),
-    );
+    await this.#readRecords(due.filter(needsRecord));
     const probing = this.#probe(rollout, due);
     if (rollout.open.length === 0 && added > 0) await waitAtMost(clock, firstProbeWaitMs, probing);
   }
 
-  /** Returns up to `limit` nodes that can begin now, and the next candidates. */
-  take(limit: number): { readonly ready: SelectedNode[]; readonly others: SelectedNode[] } {
+  /** Returns the nodes that can begin now and have got a slot, and the next candidates. */
+  take(slots: Slots): { readonly ready: PlacedNode[]; readonly others: PlacedNode[] } {
     const now = this.#site.clock.monotonic();
     const ready: Candidate[] = [];
     for (const candidate of this.#candidates) {
       const { position, state, since } = candidate;
-      if (ready.length >= limit || (state === 'NEW' && now - since < firstProbeMs)) break;
+      if (slots.isFull || (state === 'NEW' && now - since < firstProbeMs)) break;
       if (state !== 'CONNECTED' || now < (this.#retries.get(position)?.at ?? now)) continue;
+      if (!slots.take(candidate)) continue;
       ready.push(candidate);
       this.#activeAt = now;
     }
@@ -101,6 +110,10 @@ export class Lookahead {
     const absent = late.filter(isAbsent);
     this.#remove(absent);
     return absent.map(({ position, identity, state, record }) => {
+      if (state === 'BOOTING') {
+        const message = `the node is still in its first configuration after ${formatDuration(waitMs)} (--wait)`;
+        return { position, identity, message };
+      }
       const cause =
         state === 'OVERDUE'
           ? 'does not answer'
@@ -139,8 +152,11 @@ export class Lookahead {
       else added.push(position);
     }
     const identities = await store.identities(rollout.id, added);
+    const profiles = await store.profiles(rollout, added);
     const now = clock.monotonic();
-    const fresh = added.map((position, index) => newCandidate(position, identities[index] ?? '', now));
+    const fresh = added.map((position, index) =>
+      newCandidate(position, identities[index] ?? '', profiles[index], now),
+    );
     this.#candidates = kept.concat(fresh);
     const hasReturned = added.some((position) => position < (kept.at(-1)?.position ?? 0));
     if (hasReturned) this.#candidates.sort((a, b) => a.position - b.position);
@@ -190,17 +206,28 @@ export class Lookahead {
     const records = new Map<string, NodeRecord>(found.map((record) => [record.identity, record]));
     for (const candidate of candidates) {
       candidate.record = records.get(candidate.identity);
+      candidate.profile = profileOf(candidate.plannedProfile, candidate.record);
       candidate.isDialled = candidate.record !== undefined && !isCallHome(candidate.record.address);
     }
   }
 
-  #probe({ operation }: Rollout, due: readonly Candidate[]): Promise<void> {
+  #probe(rollout: Rollout, due: readonly Candidate[]): Promise<void> {
     const { presence, clock } = this.#site;
     const intervalMs = probeIntervalMs * Math.max(this.#candidates.length / probesPerInterval, 1);
     const probed = new Map<NodeRecord, Candidate>();
     for (const candidate of due) {
+      if (awaitsFirstConfiguration(rollout, candidate.record, clock.now())) {
+        candidate.state = 'BOOTING';
+        candidate.probedAt = clock.monotonic();
+        candidate.dueAt = candidate.probedAt + intervalMs;
+        continue;
+      }
+      if (candidate.state === 'BOOTING') {
+        candidate.state = 'EXPECTED';
+        candidate.missingSince = clock.monotonic();
+      }
       candidate.dueAt = Number.POSITIVE_INFINITY;
-      if (candidate.record && canBeAbsent(operation, candidate.record))
+      if (candidate.record && canBeAbsent(rollout.operation, candidate.record))
         probed.set(candidate.record, candidate);
       else candidate.state = 'CONNECTED';
     }
@@ -222,11 +249,18 @@ export class Lookahead {
 }
 
 /** Its probe comes before those of the other candidates. */
-function newCandidate(position: number, identity: string, now: number): Candidate {
+function newCandidate(
+  position: number,
+  identity: string,
+  plannedProfile: string | undefined,
+  now: number,
+): Candidate {
   return {
     position,
     identity,
     record: undefined,
+    plannedProfile,
+    profile: plannedProfile ?? '',
     state: 'NEW',
     since: now,
     probedAt: now,
@@ -235,6 +269,11 @@ function newCandidate(position: number, identity: string, now: number): Candidat
     isWaiting: false,
     isDialled: false,
   };
+}
+
+/** An overdue node may have a new address or state. */
+function needsRecord({ state, record }: Candidate): boolean {
+  return state === 'NEW' || state === 'BOOTING' || state === 'OVERDUE' || isActivating(record);
 }
 
 /** An agent does not answer while its hooks run. */

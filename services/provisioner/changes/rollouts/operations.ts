@@ -20,6 +20,11 @@ interface Operation {
 
 const succeeded: NodeResult = { result: 'SUCCEEDED', reason: '', message: '' };
 
+export const frozenResult: NodeResult = skipped(
+  'FROZEN',
+  'its profile defers the node, which keeps its files',
+);
+
 export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
   PROVISION: {
     needsRuns: true,

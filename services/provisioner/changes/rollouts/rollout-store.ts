@@ -221,13 +221,18 @@ export class RolloutStore {
 
   /** Returns a node's fingerprint, which can be empty, or undefined if the rollout has not selected the node. */
   async fingerprintOf(rollout: Rollout, identity: string): Promise<string | undefined> {
+    const position = await this.positionOf(rollout, identity);
+    return position === undefined ? undefined : ((await this.fingerprints(rollout, [position]))[0] ?? '');
+  }
+
+  /** Returns undefined if the rollout has not selected the node. */
+  async positionOf(rollout: Rollout, identity: string): Promise<number | undefined> {
     let [low, high] = [0, Math.ceil(rollout.nodes / identitiesPerPage) - 1];
     while (low <= high) {
       const middle = (low + high) >> 1;
       const names = await this.#selectionPage(`${rollout.id}/nodes/${middle}`);
       const index = names.indexOf(identity);
-      if (index >= 0)
-        return (await this.fingerprints(rollout, [middle * identitiesPerPage + index]))[0] ?? '';
+      if (index >= 0) return middle * identitiesPerPage + index;
       if (identity < (names[0] ?? '')) high = middle - 1;
       else low = middle + 1;
     }
@@ -259,6 +264,20 @@ export class RolloutStore {
   async claimOf(identity: string): Promise<StoredClaim | undefined> {
     const entry = await this.#store.get(claims, identity);
     return entry && { claim: claimSchema.parse(entry.value), version: entry.version };
+  }
+
+  /** Returns the claims for the updates of all rollouts but this one, by node. */
+  async otherUpdateClaims(id: string): Promise<Map<string, Claim>> {
+    const found = new Map<string, Claim>();
+    for (let after = ''; ; ) {
+      const entries = await this.#store.list(claims, after, maxListed);
+      for (const { key, value } of entries) {
+        const claim = claimSchema.safeParse(value).data;
+        if (claim?.operation === 'UPDATE' && claim.rollout !== id) found.set(key, claim);
+      }
+      if (entries.length < maxListed) return found;
+      after = entries.at(-1)?.key ?? '';
+    }
   }
 
   /** Returns undefined if the node's claim is no longer `previous`. */

@@ -55,6 +55,8 @@ export const rolloutSchema = z.object({
   failures: number,
   /** True if a node has failed while its profile was untried, since the start or the last resume. */
   hasFirstNodeFailed: z.boolean().optional(),
+  /** The profiles that an update has changed a node of, latest last. `onlyNode` is set until it has changed a second. */
+  proven: z.array(z.object({ profile: text, onlyNode: text.optional() })).optional(),
   /** Marks the claims on the open nodes. It rises only while none is open. */
   batch: number,
   /** The batch of the latest entry, and how many of its nodes are still to begin. */
@@ -108,6 +110,11 @@ export const profilesChanged: Stop = {
 
 export function isActive({ state }: Rollout): boolean {
   return state === 'RUNNING' || state === 'STOPPING';
+}
+
+/** Returns true if the claim's node is open in the claim's rollout. */
+export function holdsClaim(holder: Rollout | undefined, { batch, position }: Claim): boolean {
+  return holder?.batch === batch && isActive(holder) && holder.open.includes(position);
 }
 
 /** Returns true if the rollout comes from a backup, and so may lack later results or a stop. */

@@ -3,11 +3,14 @@
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { count, keepEnds } from '../../../../shared/text.js';
 import { hasAbsentNodes, type NodeResult, type Rollout, type Stop, untouchedCount } from './rollout.js';
+import { isUntried, needsFirstNode, type ProfiledNode, Slots } from './slots.js';
 
 export interface SelectedNode {
   readonly position: number;
   readonly identity: string;
 }
+
+export type PlacedNode = SelectedNode & ProfiledNode;
 
 export type End =
   /** `isExemptFromLimit` marks a failure that the change did not cause. It does not count towards `maxFailures`. */
@@ -16,10 +19,10 @@ export type End =
 
 export const maxMessageBytes = 1_024;
 
-/** Returns how many nodes may be open. An update takes one at a time until one has changed. */
-export function widthOf(rollout: Rollout): number {
-  return needsFirstNode(rollout) ? 1 : rollout.batchSize;
-}
+/** Bounds the head. A profile that is evicted is tried on one node again. */
+const maxProven = 200;
+
+const firstNodeFailed: Stop = { reason: 'FIRST_NODE_FAILED', message: 'the update failed on its first node' };
 
 /** Makes a running rollout stop without waiting for its open nodes. */
 export function stopping(rollout: Rollout, stop: Stop): Rollout {
@@ -43,18 +46,20 @@ export function ended(rollout: Rollout, now: number): Rollout {
 }
 
 /**
- * Opens the first `taken` nodes, and adds an entry whenever another `batchSize` nodes begin.
+ * Opens the first `taken` nodes, and adds an entry whenever another batch begins. A batch has the nodes that may be in
+ * progress together, so its total is an estimate.
  *
  * @param upcoming untouched nodes, in the expected order
  */
-export function withOpened(rollout: Rollout, upcoming: readonly SelectedNode[], taken: number): Rollout {
+export function withOpened(rollout: Rollout, upcoming: readonly PlacedNode[], taken: number): Rollout {
   const { open, batch, batchSize } = rollout;
   const nodes = upcoming.slice(0, taken);
   const recent = [...rollout.recent];
   let { number, left } = rollout.shownBatch ?? { number: batch, left: 0 };
   for (const [index, { identity: first }] of nodes.entries()) {
     if (left === 0) {
-      const members = upcoming.slice(index, index + widthOf(rollout));
+      const slots = new Slots(rollout);
+      const members = upcoming.slice(index).filter((node) => slots.take(node));
       [number, left] = [number + 1, members.length];
       const total = number + Math.ceil((untouchedCount(rollout) - index - left) / batchSize);
       recent.push({ batch: { number, total, first, last: members.at(-1)?.identity ?? first } });
@@ -71,7 +76,7 @@ export function withOpened(rollout: Rollout, upcoming: readonly SelectedNode[], 
 }
 
 /** Closes an open node, and applies the limit on failures. */
-export function withEnd(before: Rollout, node: SelectedNode, end: End): Rollout {
+export function withEnd(before: Rollout, node: PlacedNode, end: End): Rollout {
   const { position } = node;
   if (!before.open.includes(position)) return before;
   const rollout = { ...before, open: before.open.filter((each) => each !== position) };
@@ -81,14 +86,38 @@ export function withEnd(before: Rollout, node: SelectedNode, end: End): Rollout 
     rollout.operation === 'UPDATE' && (end.result.result === 'UNFINISHED' || end.result.reason === 'TIMEOUT');
   const abandoned = mayBeChanging ? [...(rollout.abandoned ?? []), position] : rollout.abandoned;
   const next = withResult({ ...rollout, abandoned }, node, end.result);
+  if (end.result.result === 'SUCCEEDED' && rollout.operation === 'UPDATE') return withProof(next, node);
   if (end.result.result !== 'FAILED' || end.isExemptFromLimit) return next;
-  return withFailure(next);
+  return withFailure(isUntried(next, node.profile) ? withFailedFirstNode(next, node.profile) : next);
 }
 
 /** Turns a node's success into a failure, and applies the limit on failures. */
 export function withLateFailure(rollout: Rollout, identity: string, result: NodeResult): Rollout {
   const counts = { ...rollout.counts, SUCCEEDED: rollout.counts.SUCCEEDED - 1 };
-  return withFailure(withResult({ ...rollout, counts }, { identity }, result));
+  const next = withResult({ ...rollout, counts }, { identity }, result);
+  const disproven = rollout.proven?.find(({ onlyNode }) => onlyNode === identity);
+  if (disproven === undefined) return withFailure(next);
+  const proven = rollout.proven?.filter((each) => each !== disproven);
+  return withFailure(withFailedFirstNode({ ...next, proven }, disproven.profile));
+}
+
+/** Stops a rollout because an update that it has not sent has failed on an untried profile. */
+export function withOtherFailure(rollout: Rollout, identity: string): Rollout {
+  const message = `an earlier update with the same content failed on ${identity}`;
+  return draining({ ...rollout, hasFirstNodeFailed: true }, { ...firstNodeFailed, message });
+}
+
+function withProof(rollout: Rollout, { identity, profile }: ProfiledNode): Rollout {
+  const others = rollout.proven?.filter((each) => each.profile !== profile) ?? [];
+  const proof = isUntried(rollout, profile) ? { profile, onlyNode: identity } : { profile };
+  return { ...rollout, proven: [...others, proof].slice(-maxProven) };
+}
+
+function withFailedFirstNode(rollout: Rollout, profile: string): Rollout {
+  const source = profile === '' ? 'the helper' : `the profile ${profile}`;
+  const message = `the update failed on the first node of ${source}`;
+  const stop = needsFirstNode(rollout) ? firstNodeFailed : { ...firstNodeFailed, message };
+  return draining({ ...rollout, hasFirstNodeFailed: true }, stop);
 }
 
 function withFailure(rollout: Rollout): Rollout {
@@ -99,8 +128,7 @@ function withFailure(rollout: Rollout): Rollout {
 /** Returns the reason to stop if too many nodes have failed, also if the rollout has ended without a `stop`. */
 export function failureStop(rollout: Rollout): Stop | undefined {
   const { failures, maxFailures } = rollout;
-  if (rollout.hasFirstNodeFailed || (failures > 0 && needsFirstNode(rollout)))
-    return { reason: 'FIRST_NODE_FAILED', message: 'the update failed on its first node' };
+  if (rollout.hasFirstNodeFailed || (failures > 0 && needsFirstNode(rollout))) return firstNodeFailed;
   const message = `${count(failures, 'node')} failed (--max-failures ${maxFailures})`;
   return failures < maxFailures ? undefined : { reason: 'MAX_FAILURES', message };
 }
@@ -121,10 +149,6 @@ export function withAbsenceEnded(
   if (cleared.absent === rollout.absent) return rollout;
   const next = { ...cleared, counts: { ...rollout.counts, UNFINISHED: rollout.counts.UNFINISHED - 1 } };
   return result ? withResult(next, node, result) : withUntouched(next, node.position);
-}
-
-function needsFirstNode({ operation, counts }: Rollout): boolean {
-  return operation === 'UPDATE' && counts.SUCCEEDED === 0;
 }
 
 function withResult(

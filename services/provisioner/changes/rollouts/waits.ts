@@ -6,10 +6,13 @@ import { count } from '../../../../shared/text.js';
 import { isStillMissed } from '../../diagnosis/updates.js';
 import { activeDownload, isProving } from '../../model/agent-upgrade.js';
 import type { RolloutContext } from './context.js';
+import { awaitsFirstConfiguration } from './new-machines.js';
 import { operations } from './operations.js';
+import { type OtherUpdate, OtherUpdates } from './other-updates.js';
 import { missedUpdateOf } from './pending-updates.js';
 import { catchUpDeadline, isActive, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
-import { widthOf } from './transitions.js';
+import { type ReadNode, readNodes, stillChanging } from './selected-nodes.js';
+import { Slots } from './slots.js';
 
 export type WaitSources = Pick<
   RolloutContext,
@@ -17,7 +20,7 @@ export type WaitSources = Pick<
 >;
 
 const shownNames = 3;
-/** Bounds the records that are read for a rollout's absent nodes. */
+/** Bounds the records that are read for a rollout's absent or untouched nodes. */
 const maxChecked = 1_000;
 const maxStatusWaitMs = 500;
 
@@ -28,36 +31,58 @@ const maxStatusWaitMs = 500;
  */
 export async function describeWait(sources: WaitSources, rollout: Rollout): Promise<string | undefined> {
   if (!isActive(rollout)) return await describeAbsent(sources, rollout);
-  const { id, operation, open, abandoned = [], waitMs } = rollout;
+  const { operation, open } = rollout;
   const obstacle = operations[operation].needsRuns ? await obstacleOf(sources, operation) : undefined;
   if (obstacle?.isBrief) return `the site: ${obstacle.message}`;
-  const untouched = untouchedCount(rollout);
-  const isBlocked = abandoned.length >= widthOf(rollout);
-  const changing = isBlocked ? [...open, ...abandoned] : open;
-  if (changing.length > 0)
-    return `${count(changing.length, 'node')} to finish: ${await describeChanging(sources, id, changing)}`;
-  if (untouched === 0) return undefined;
-  const next = listOf(
-    await sources.store.identities(id, untouchedPositions(rollout, 0, shownNames)),
-    untouched,
-  );
-  return `${count(untouched, 'node')} to check in: ${next}. A node counts as absent within ${formatDuration(waitMs)}, unless it is waiting for a free stream`;
+  if (open.length === 0) return await describeUntouched(sources, rollout);
+  const abandoned = await stillChanging(sources, rollout);
+  const late = new Slots(rollout, abandoned).isFull ? abandoned : [];
+  const shown = await readNodes(sources, rollout, open.slice(0, shownNames));
+  const described = [...shown, ...late].map((node) => describeChanging(node, sources.clock.now()));
+  return toFinish(described, open.length + late.length);
 }
 
-async function describeChanging(
-  sources: WaitSources,
-  id: string,
-  positions: readonly number[],
-): Promise<string> {
-  const identities = await sources.store.identities(id, positions.slice(0, shownNames));
-  const records = await sources.records(identities);
+/** Describes why none of the untouched nodes has begun. */
+async function describeUntouched(sources: WaitSources, rollout: Rollout): Promise<string | undefined> {
   const now = sources.clock.now();
-  const described = identities.map((identity) => {
-    const update = records.find((each) => each.identity === identity)?.update;
-    if (activeDownload(update, now) !== undefined) return `${identity} (downloading its agent)`;
-    return isProving(update, now) ? `${identity} (its new agent must stay up for a minute)` : identity;
-  });
-  return listOf(described, positions.length);
+  const next = await readNodes(sources, rollout, untouchedPositions(rollout, 0, maxChecked));
+  if (next.length === 0) return undefined;
+  const configured = next.filter(({ record }) => !awaitsFirstConfiguration(rollout, record, now));
+  const untouched = untouchedCount(rollout);
+  if (configured.length === 0) {
+    const names = listOf(namesOf(next), untouched);
+    return `the first configuration of ${count(untouched, 'node')}: ${names}`;
+  }
+
+  const abandoned = await stillChanging(sources, rollout);
+  const { running } = await new OtherUpdates(sources).find(rollout, next);
+  const slots = new Slots(rollout, [...abandoned, ...running]);
+  if (!configured.some((node) => slots.take(node))) {
+    const described = [
+      ...abandoned.map((node) => describeChanging(node, now)),
+      ...running.map(describeOther),
+    ];
+    return toFinish(described, described.length);
+  }
+  const expected = untouched - (next.length - configured.length);
+  return `${count(expected, 'node')} to check in: ${listOf(namesOf(configured), expected)}. A node counts as absent within ${formatDuration(rollout.waitMs)}, unless it is waiting for a free stream`;
+}
+
+function toFinish(described: readonly string[], total: number): string {
+  return `${count(total, 'node')} to finish: ${listOf(described, total)}`;
+}
+
+function describeChanging({ identity, record }: ReadNode, now: number): string {
+  if (activeDownload(record?.update, now) !== undefined) return `${identity} (downloading its agent)`;
+  return isProving(record?.update, now) ? `${identity} (its new agent must stay up for a minute)` : identity;
+}
+
+function describeOther({ identity, rollout }: OtherUpdate): string {
+  return `${identity} (${rollout ? `in rollout ${rollout}` : 'in a direct update'})`;
+}
+
+function namesOf(nodes: readonly ReadNode[]): string[] {
+  return nodes.map(({ identity }) => identity);
 }
 
 /** A cluster's status waits for a member that hangs, which must not delay the list of rollouts. */

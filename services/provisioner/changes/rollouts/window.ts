@@ -3,14 +3,17 @@
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { downloadSilenceMs, isProving } from '../../model/agent-upgrade.js';
-import { isOpen, type NodeRecord } from '../../model/node-record.js';
+import type { NodeRecord } from '../../model/node-record.js';
 import type { Refusal, RolloutContext } from './context.js';
 import { classifyRefusal, type Ending, endingOf } from './endings.js';
-import { baselineOf, downloadReportedAt, failed, operations, skipped } from './operations.js';
+import { isNewMachine } from './new-machines.js';
+import { baselineOf, downloadReportedAt, failed, frozenResult, operations, skipped } from './operations.js';
 import { checkProfiles } from './planned.js';
-import { type Claim, isActive, type NodeResult, profilesChanged, type Rollout } from './rollout.js';
+import { type Claim, holdsClaim, type NodeResult, profilesChanged, type Rollout } from './rollout.js';
 import type { StoredClaim } from './rollout-store.js';
-import type { SelectedNode } from './transitions.js';
+import { readNodes } from './selected-nodes.js';
+import type { Occupant } from './slots.js';
+import type { PlacedNode } from './transitions.js';
 
 type TaskState =
   /** No request has had an effect. */
@@ -22,7 +25,7 @@ type TaskState =
   | 'IRREVOCABLE';
 
 /** An open node. Times are monotonic. */
-export interface Task extends SelectedNode {
+export interface Task extends PlacedNode {
   readonly fingerprint: string;
   state: TaskState;
   held?: StoredClaim | undefined;
@@ -50,6 +53,8 @@ const maxConcurrentRequests = 50;
 /** Long enough for the effect of an unanswered request, or an update's own timeout, to reach the stored record. */
 const recordLagMs = 5_000;
 const claimRetryMs = 1_000;
+/** Long enough for every member to load a new revision. */
+const revisionRetriesMs = [2_000, 10_000, 30_000];
 
 const untouched: Ending = { kind: 'UNTOUCHED' };
 const uncertain = endingOf(
@@ -87,22 +92,38 @@ export class Window {
     return due.sort((a, b) => a.dueAt - b.dueAt).slice(0, maxConcurrentRequests);
   }
 
-  /** The open nodes that count towards the batch size. A node whose new agent has stayed up on another node does not. */
-  get occupiedSlots(): number {
-    return [...this.#tasks.values()].filter(
-      ({ provingVersion }) => provingVersion === undefined || !this.#provenVersions.has(provingVersion),
-    ).length;
+  /** The open nodes on which no request has had an effect. */
+  get unsent(): Task[] {
+    return this.#inState('UNSENT');
   }
 
-  /** Adds the open nodes that it lacks, with the claims of an earlier driver. Each node gets the whole wait. */
-  async load(rollout: Rollout): Promise<void> {
+  /** The other open nodes. A node whose new agent has stayed up on another node needs no slot. */
+  get begun(): Occupant[] {
+    return this.#inState('UNANSWERED', 'ACCEPTED', 'IRREVOCABLE').map(
+      ({ identity, profile, provingVersion }) => ({
+        identity,
+        profile,
+        needsNoSlot: provingVersion !== undefined && this.#provenVersions.has(provingVersion),
+      }),
+    );
+  }
+
+  /**
+   * Adds the open nodes that it lacks, with the claims of an earlier driver. Each node gets the whole wait.
+   *
+   * @param opened the nodes that this driver has just opened, which keep the profile under which they got their slot
+   */
+  async load(rollout: Rollout, opened: readonly PlacedNode[] = []): Promise<void> {
     const { store, clock } = this.#context;
     this.#rollout = rollout;
     const positions = rollout.open.filter((position) => !this.#tasks.has(position));
-    const identities = await store.identities(rollout.id, positions);
+    const known = new Map(opened.map((node) => [node.position, node]));
+    const unknown = positions.filter((position) => !known.has(position));
+    for (const node of await readNodes(this.#context, rollout, unknown)) known.set(node.position, node);
     const fingerprints = await store.fingerprints(rollout, positions);
     for (const [index, position] of positions.entries()) {
-      const [identity = '', fingerprint = ''] = [identities[index], fingerprints[index]];
+      const { identity = '', profile = '' } = known.get(position) ?? {};
+      const fingerprint = fingerprints[index] ?? '';
       const found = await store.claimOf(identity);
       const held =
         found?.claim.rollout === rollout.id && found.claim.batch === rollout.batch ? found : undefined;
@@ -111,6 +132,7 @@ export class Window {
       this.#tasks.set(position, {
         position,
         identity,
+        profile,
         fingerprint,
         held,
         state: stateOf(held),
@@ -126,12 +148,9 @@ export class Window {
     return this.#ended.splice(0);
   }
 
-  /** Returns the positions of the abandoned nodes whose update is still open. */
-  async stillChanging({ id, abandoned = [] }: Rollout): Promise<number[]> {
-    const identities = await this.#context.store.identities(id, abandoned);
-    const records = await this.#records(identities);
-    const updates = identities.map((identity) => records.get(identity)?.update);
-    return abandoned.filter((_, index) => updates[index]?.rollout === id && isOpen(updates[index]));
+  /** Makes an unsent node untouched again. */
+  putBack(task: Task): void {
+    this.#end(task, untouched);
   }
 
   /** Gives each node the whole wait again. Call it while the site itself holds up the work. */
@@ -172,7 +191,7 @@ export class Window {
       // The wait for an update's result starts when it is sent, so that a delay at the site is not the node's failure.
       if (receipt && record?.update?.state === 'PENDING')
         task.deadline = Math.max(task.deadline, Math.min(now, task.ownerDeadline) + waitMs + recordLagMs);
-      if (result) this.#end(task, operation === 'UPDATE' ? endingOf(result) : { kind: 'RESULT', result });
+      if (result) this.#end(task, this.#endingOf(task, result));
       else if (claim && task.state === 'UNANSWERED' && receipt !== undefined)
         await this.#accept(task, claim, receipt);
       else if (now >= task.deadline && task.provingVersion === undefined) this.#expire(task);
@@ -182,7 +201,7 @@ export class Window {
   /**
    * Claims the nodes that are due and sends their requests.
    *
-   * @param fence reads the rollout, and rejects unless this process still drives it
+   * @param fence reads the rollout, and rejects unless this process still drives it. It may put back unsent nodes.
    */
   async send(fence: () => Promise<Rollout>): Promise<void> {
     const { due } = this;
@@ -192,9 +211,20 @@ export class Window {
     const records = await this.#records(due.map(({ identity }) => identity));
     await all(locks.map((lock) => this.#claim(lock, records.get(lock.task.identity))));
     if ((await fence()).stop) return;
+    const remaining = due.filter(({ position }) => this.#tasks.has(position));
     await all(
-      due.map(async (task) => task.held && this.#request(task, task.held.claim, records.get(task.identity))),
+      remaining.map(
+        async (task) => task.held && this.#request(task, task.held.claim, records.get(task.identity)),
+      ),
     );
+  }
+
+  #endingOf({ fingerprint }: Task, result: NodeResult): Ending {
+    if (this.#rollout.operation !== 'UPDATE') return { kind: 'RESULT', result };
+    const ending = endingOf(result);
+    // Without a fingerprint, the owner refuses any other revision, so the next request names the new one.
+    const isOvertaken = result.reason === profilesChanged.reason && isNewMachine(this.#rollout, fingerprint);
+    return isOvertaken ? { ...ending, retryDelaysMs: revisionRetriesMs } : ending;
   }
 
   /** Each report of a download starts the node's wait again. */
@@ -214,11 +244,9 @@ export class Window {
     const { store } = this.#context;
     const found = await store.claimOf(task.identity);
     if (found === undefined) return { task, found, isInUse: false };
-    const { rollout, batch, position } = found.claim;
+    const { rollout, batch } = found.claim;
     if (rollout === this.#rollout.id && batch >= this.#rollout.batch) throw lostClaimError(task);
-    const holder = await store.get(rollout);
-    const isInUse = holder?.batch === batch && isActive(holder) && holder.open.includes(position);
-    return { task, found, isInUse };
+    return { task, found, isInUse: holdsClaim(await store.get(rollout), found.claim) };
   }
 
   async #claim({ task, found, isInUse }: Lock, record: NodeRecord | undefined): Promise<void> {
@@ -248,7 +276,9 @@ export class Window {
     const [context, rollout] = [this.#context, this.#rollout];
     const { identity, fingerprint, state } = task;
     const checked = context.revision();
-    const content = await checkProfiles(context, rollout, fingerprint, record);
+    const compared = await checkProfiles(context, rollout, fingerprint, record);
+    if (compared === 'FROZEN') return this.#end(task, { kind: 'RESULT', result: frozenResult });
+    const content = isNewMachine(rollout, fingerprint) ? 'PLANNED' : compared;
     if (content === 'UNCERTAIN') return this.#end(task, uncertain);
     if (content === 'EDITED') return this.#end(task, { kind: 'UNTOUCHED', stop: profilesChanged });
     const revision = content === 'UNCHECKED' ? rollout.revision : checked;

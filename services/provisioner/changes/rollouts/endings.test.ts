@@ -1,0 +1,44 @@
+import { describe, expect, test } from 'vitest';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
+import { formatFingerprint, frozen } from '../../model/fingerprint.js';
+
+describe('a frozen node', () => {
+  test.each(['UPDATE', 'REPROVISION'] as const)('is skipped by %s without a request', async (operation) => {
+    const site = new RolloutSite('a');
+    site.fingerprint = formatFingerprint(frozen);
+    const id = await site.member().start(operation, { fingerprints: [site.fingerprint] });
+    expect(await site.end(id)).toMatchObject({ order: '', results: { a: 'SKIPPED FROZEN' } });
+  });
+
+  test('is skipped if only its owner finds it frozen', async () => {
+    const site = new RolloutSite('ab');
+    site.ends.a = { state: 'FAILED', reason: 'FROZEN' };
+    const { results } = await site.end(await site.member().start('UPDATE'));
+    expect(results).toEqual({ a: 'SKIPPED FROZEN', b: 'SUCCEEDED' });
+    expect(site.notedFailures).toEqual([]);
+  });
+
+  test('is skipped when it returns from an absence, and has missed no update', async () => {
+    const site = new RolloutSite('a');
+    site.catchUpMs = 3_600_000;
+    site.change('a', { checkIn: { at: site.clock.now(), trustedCas: [], caStatement: 0 } });
+    site.presence.a = 'OVERDUE';
+    const id = await site.member().start('UPDATE', { fingerprints: ['profile.new..'] });
+    await site.end(id);
+    site.fingerprint = formatFingerprint(frozen);
+    delete site.presence.a;
+    await site.clock.advance(20_000);
+    expect((await site.end(id)).results).toEqual({ a: 'SKIPPED FROZEN' });
+    expect(site.records.get('a')?.missedUpdate).toBeUndefined();
+  });
+});
+
+test.each([{ state: 'FAILED', reason: 'ACTIVATION_FAILED' }, 'NEVER'] as const)(
+  'notes the failure of an update that ends as %j',
+  async (end) => {
+    const site = new RolloutSite('ab');
+    site.ends.b = end;
+    await site.end(await site.member().start('UPDATE'));
+    expect(site.notedFailures).toEqual([['b', site.records.get('b')?.update?.runId]]);
+  },
+);

@@ -1,0 +1,77 @@
+import { expect, test } from 'vitest';
+import { newRunId } from '../../../../shared/model/identity.js';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
+import type { NodeRecord, RecordedRun } from '../../model/node-record.js';
+import type { Rollout } from './rollout.js';
+import { describeWait } from './waits.js';
+
+/** Starts a change's rollout while the machine a is in its first configuration, and waits for b and c. */
+async function startWhileBooting() {
+  const site = new RolloutSite('abc');
+  site.catchUpMs = 3_600_000;
+  site.fingerprint = 'profile.new..';
+  const run = { runId: newRunId(), startedAt: site.clock.now() } as RecordedRun;
+  site.change('a', { state: 'AWAITING_CONFIRMATION', confirmed: undefined, run });
+  const { start, context } = site.member();
+  const id = await start('UPDATE', {
+    change: 'c1',
+    batchSize: 1,
+    fingerprints: ['', site.fingerprint, site.fingerprint],
+  });
+  await site.clock.advance(8_000);
+  const confirm = (over: Partial<NodeRecord> = {}) => {
+    const at = site.clock.now();
+    const checkIn = { at, trustedCas: [], caStatement: 0 };
+    site.change('a', { state: 'CONFIRMED', confirmed: { at, runId: run.runId }, checkIn, ...over });
+  };
+  const read = async () => (await site.store.get(id)) as Rollout;
+  return { site, id, context, confirm, read };
+}
+
+test('updates the others first, and the machine once it has confirmed and checked in', async () => {
+  const { site, id, context, confirm, read } = await startWhileBooting();
+  expect(await describeWait(context, await read())).toBe('the first configuration of 1 node: a');
+  confirm({ checkIn: undefined });
+  await site.clock.advance(5_000);
+  expect(site.effects.join('')).toBe('+b-b+c-c');
+  confirm();
+  expect(await site.end(id)).toMatchObject({ state: 'FINISHED', results: { a: 'SUCCEEDED' } });
+});
+
+test.each(['FAILED', 'REFUSED', 'DEFERRED'] as const)('skips the machine if it becomes %s', async (state) => {
+  const { site, id } = await startWhileBooting();
+  site.revision = 'r2';
+  site.change('a', { state });
+  expect(await site.end(id)).toMatchObject({ state: 'FINISHED', results: { a: 'SKIPPED PROVISIONING' } });
+});
+
+test('gives the machine a later revision, also if its owner has loaded that first', async () => {
+  const { site, id, confirm } = await startWhileBooting();
+  site.ends.a = { state: 'FAILED', reason: 'PROFILES_CHANGED' };
+  confirm();
+  await site.clock.advance(2_500);
+  site.revision = 'r2';
+  delete site.ends.a;
+  expect(await site.end(id)).toMatchObject({ state: 'FINISHED', results: { a: 'SUCCEEDED' } });
+  expect(site.effects.filter((effect) => effect === '+a')).toHaveLength(2);
+  expect(site.records.get('a')?.update?.revision).toBe('r2');
+});
+
+test.each([
+  ['confirms', {}, 'SUCCEEDED'],
+  ['fails', { state: 'FAILED', confirmed: undefined }, 'SKIPPED PROVISIONING'],
+  ['confirms a later run', { run: undefined }, 'UNFINISHED SUPERSEDED'],
+] as const)('marks the machine absent after the wait, and follows up when it %s', async (_, over, result) => {
+  const { site, id, confirm, read } = await startWhileBooting();
+  expect((await site.end(id)).results.a).toBe('UNFINISHED ABSENT');
+  expect((await read()).recent.at(-1)?.node?.message).toContain('still in its first configuration');
+  confirm(over);
+  await site.clock.advance(20_000);
+  expect((await site.end(id)).results.a).toBe(result);
+});
+
+test('skips such a machine at once in a rollout without a change', async () => {
+  const site = new RolloutSite('ab');
+  site.change('a', { state: 'RUNNING' });
+  expect((await site.end(await site.member().start('UPDATE'))).results.a).toBe('SKIPPED PROVISIONING');
+});
