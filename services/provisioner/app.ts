@@ -14,6 +14,7 @@ import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
 import { authorityService } from './api/authority-service.js';
 import { backupService } from './api/backup-service.js';
+import { changeService } from './api/change-service.js';
 import { provisioningEventService } from './api/events-service.js';
 import { fleetService } from './api/fleet-service.js';
 import { identityService } from './api/identity-service.js';
@@ -155,6 +156,7 @@ export async function createApp(
   // Each background loop has one listener, so many listeners are not a leak.
   setMaxListeners(0, stopping.signal);
   const phases = new ShutdownPhases(clock)
+    .add('changes', () => publishing?.changes.close())
     .add('rollouts', () => rollouts?.close())
     .add('runs', (leftMs) => {
       membership.beginLeaving();
@@ -267,18 +269,35 @@ export async function createApp(
       ],
       { ...provisioner, publisher: () => publishing?.publisher },
     );
-    const rolloutApi = rolloutService({ site: provisioner.rolloutSite, services, profiles, membership, log });
+    const rolloutApi = rolloutService({
+      site: provisioner.rolloutSite,
+      attention: {
+        results: provisioner.results,
+        undoOf: async (rollout) => await publishing?.changes.undoOfRollout(rollout),
+      },
+      services,
+      profiles,
+      membership,
+      log,
+    });
     rollouts = rolloutApi.rollouts;
     attention = rolloutApi.attention;
     publishing = published?.startPublishing({
-      ...provisioner,
+      provisioner,
+      membership,
+      flushEvents: () => eventLog.flush(),
       peers: cluster.peerSettings,
       offer: (bundle, signal) => cluster.planPeers.offer(bundle, signal),
       rollouts,
     });
     server = await startServer({
       listen: config.listen,
-      services: [...services, rolloutApi, revisionService(publishing, log)],
+      services: [
+        ...services,
+        rolloutApi,
+        revisionService(publishing, log),
+        changeService(publishing?.changes, log),
+      ],
       ...(trust.tls && {
         credentials: trust.tls.serverCredentials,
         authenticator: trust.tls.authenticator,
@@ -304,6 +323,7 @@ export async function createApp(
     );
     provisioner.start();
     void rollouts.watch();
+    void publishing?.changes.watch();
     void reportRollouts(rolloutApi.attention, metrics, clock, stopping.signal);
     watchProblems(config, { ...probes, provisioner, cluster, trust, clock, log }, stopping.signal);
   } catch (error) {

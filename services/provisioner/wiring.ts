@@ -3,6 +3,7 @@
 
 import type { Identity } from '../../shared/model/identity.js';
 import type { Readiness } from '../../shared/telemetry/monitor.js';
+import type { ContentResults } from './changes/content-results.js';
 import type { RolloutSite } from './changes/rollouts/context.js';
 import { type FleetWork, soleWork } from './cluster/fleet-work.js';
 import type { MemberWork } from './cluster/membership.js';
@@ -37,6 +38,7 @@ import { createNetwork } from './startup/wiring/transport.js';
 import {
   createCaApproval,
   createCaDistribution,
+  createContentResults,
   createPendingUpdates,
   createRolloutSite,
   createSiteWatch,
@@ -66,6 +68,7 @@ export interface Provisioner {
   readonly health: HealthCache;
   readonly caApproval: CaApproval;
   readonly rolloutSite: RolloutSite & { readonly presence: PresenceProbe };
+  readonly results: ContentResults;
   readonly refusals: SiteRefusals;
   readonly discoveryCas: DiscoveryCas;
   readonly nodeKeys: NodeKeys;
@@ -79,6 +82,8 @@ export interface Provisioner {
   /** Starts and stops the work on partitions as the membership gains and loses them. */
   readonly work: MemberWork;
   readiness(): Readiness;
+  /** Returns since when every discovery instance has been watched, in Unix milliseconds. Infinite if one is not. */
+  watchingSince(): number;
   /** Takes over the nodes of the partitions: loads their bindings and records, and resumes their pending confirmations. */
   restore(partitions: readonly number[]): Promise<void>;
   /** Starts watching discovery. Restore the stored pause and the partitions first. */
@@ -97,7 +102,7 @@ export function createProvisioner(
 ): Provisioner {
   const base = createBase(config, dependencies, overrides);
   const { events, records, meters, metrics, clock, log, eventLog, onReadinessChange } = base;
-  const later: Later = () => ({ fleet, work });
+  const later: Later = () => ({ fleet, work, planner });
   const network = createNetwork(base, later, (event) => {
     if (!isCheckIn(event)) overview.recordNodeEvent(event.type);
     ephemeralNames.observe(event);
@@ -107,8 +112,17 @@ export function createProvisioner(
   const fleet: Fleet = createFleet(base, network, runs, later);
   const isPaused = () => pause.record !== undefined;
   const pending = createPendingUpdates(base);
+  const results = createContentResults(base, later);
   const recount = (identity: Identity): void => health.invalidate(identity);
-  const site: SiteWatch = createSiteWatch(base, network, runs, pending, isPaused, () => assessor, recount);
+  const site: SiteWatch = createSiteWatch(
+    base,
+    network,
+    runs,
+    { pending, results },
+    isPaused,
+    () => assessor,
+    recount,
+  );
   const health = new HealthCache({ records, site, clock });
   const nodes: NodeSelector = new NodeSelector({
     records,
@@ -120,7 +134,7 @@ export function createProvisioner(
     logPosition: () => base.recordedEvents.position(),
     clock,
   });
-  const planners = createPlanners(base, network, runs, nodes, site);
+  const planners: Planners = createPlanners(base, network, runs, nodes, site);
   const { planner, plannerFor } = planners;
   const { tracker, inspector, assessor } = createTracking(base, network, runs, planners, recount);
   const caApproval = createCaApproval(base);
@@ -161,6 +175,7 @@ export function createProvisioner(
       bindingCommands.markRetired(record.identity);
     }
     caDistribution.sweep();
+    void results.adopt(restored);
     return restored;
   };
   const restore = (partitions: readonly number[]) => assessor.takeOver(load(partitions));
@@ -178,6 +193,7 @@ export function createProvisioner(
     overview,
     network.idleStreams,
     assessor,
+    results,
   ])
     events.add(sink);
 
@@ -193,7 +209,9 @@ export function createProvisioner(
     nodes,
     health,
     caApproval,
-    rolloutSite: createRolloutSite(base, network, planner),
+    rolloutSite: createRolloutSite(base, network, planner, results),
+    results,
+    watchingSince: () => network.sightings.watchingSince,
     updater,
     refusals: network.refusals,
     discoveryCas: network.discoveryCas,

@@ -6,6 +6,7 @@ export type LeftOutReason =
   | 'REFUSED'
   | 'PROFILE_LOST'
   | 'SECRET_MISSING'
+  | 'FROZEN'
   | 'NOT_CHANGED';
 
 export interface PlannedResult {
@@ -13,11 +14,12 @@ export interface PlannedResult {
   readonly result: string;
   readonly reason?: string | undefined;
   readonly modifiedCount?: number | undefined;
+  readonly isFrozen?: boolean | undefined;
 }
 
 /** Returns why applying the plan leaves the node out, or undefined if it is selected. */
 export function whyLeftOut(
-  { result, reason, modifiedCount = 0 }: PlannedResult,
+  { result, reason, modifiedCount = 0, isFrozen }: PlannedResult,
   {
     force = false,
     updatesEnabled,
@@ -26,6 +28,7 @@ export function whyLeftOut(
   // Unlike an update, a reprovisioning that fails leaves its node in provisioning mode.
   if (!updatesEnabled) return result === 'CHANGED' ? undefined : 'NOT_CHANGED';
   if (reason === 'PROFILE_LOST' || reason === 'SECRET_MISSING') return reason;
+  if (isFrozen) return 'FROZEN';
   if (force) return undefined;
   // Its stored configuration is unchanged, and it needs an approval instead of an update.
   if (reason === 'REPLACEMENT_PENDING') return 'UNCHANGED';

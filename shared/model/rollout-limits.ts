@@ -15,3 +15,13 @@ export function rolloutSizeProblem(nodes: number, versions: readonly string[]): 
   if (older === undefined) return undefined;
   return `a rollout can have at most ${olderMaxRolloutNodes} nodes while a provisioner runs version ${older}; upgrade it, or select fewer nodes`;
 }
+
+export const maxBatchSize = 1_000;
+
+export type BatchSize = { readonly nodes: number } | { readonly percent: number };
+
+/** Rounds a percentage down, but to at least one node. */
+export function nodesAtOnce(size: BatchSize, selected: number): number {
+  if ('nodes' in size) return size.nodes;
+  return Math.min(Math.max(Math.floor((selected * size.percent) / 100), 1), maxBatchSize);
+}

@@ -12,6 +12,7 @@ import { InputError } from '../operator/dry-run/input.js';
 
 const codes: Readonly<Record<ControlErrorKind, status>> = {
   UNKNOWN_HOST: status.NOT_FOUND,
+  NOT_FOUND: status.NOT_FOUND,
   BAD_ADDRESS: status.INVALID_ARGUMENT,
   NOT_NOW: status.FAILED_PRECONDITION,
   QUEUE_FULL: status.RESOURCE_EXHAUSTED,

@@ -21,27 +21,36 @@ export function planTimeoutMs(call: { getDeadline(): Deadline }): number {
   return Math.min(Number(call.getDeadline()) - Date.now(), maxTimeoutMs);
 }
 
-export function toWirePlan({ nodes, isLast, ...page }: PlanPage, filter: NodeSelection): PlanNodesResponse {
+/** @param listed the page's nodes that the caller receives */
+export function toWirePlan(
+  { nodes, isLast, ...page }: PlanPage,
+  filter: NodeSelection,
+  listed = nodes,
+): PlanNodesResponse {
   return {
     ...page,
-    nodes: nodes.map(({ added = [], changed = [], removed = [], result, profile = '', ...rest }) =>
-      NodePlan.create({
-        ...rest,
-        result: PlanResult[result],
-        added: [...added],
-        changed: [...changed],
-        removed: [...removed],
-        profile,
-        modifiedPaths: [...(rest.modifiedPaths ?? [])],
-        modifiedCount: rest.modifiedCount || undefined,
-        clone: toWireClone(rest.clone),
-        fingerprint: rest.fingerprint && formatFingerprint(rest.fingerprint),
-        selected: rest.leftOutReason === undefined,
-        leftOutReason: rest.leftOutReason ?? '',
-        findings: rest.findings.map(toWireFinding),
-      }),
-    ),
+    nodes: listed.map(toWireNodePlan),
     appliedFilters: ownerFiltersOf(filter),
     nextPageToken: isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? ''),
   };
+}
+
+export function toWireNodePlan(plan: PlanPage['nodes'][number]): NodePlan {
+  const { added = [], changed = [], removed = [], result, profile = '', ...rest } = plan;
+  return NodePlan.create({
+    ...rest,
+    result: PlanResult[result],
+    added: [...added],
+    changed: [...changed],
+    removed: [...removed],
+    earlierPaths: rest.earlierPaths ?? [],
+    profile,
+    modifiedPaths: [...(rest.modifiedPaths ?? [])],
+    modifiedCount: rest.modifiedCount || undefined,
+    clone: toWireClone(rest.clone),
+    fingerprint: rest.fingerprint && formatFingerprint(rest.fingerprint),
+    selected: rest.leftOutReason === undefined,
+    leftOutReason: rest.leftOutReason ?? '',
+    findings: rest.findings.map(toWireFinding),
+  });
 }

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { ConfigError } from '../../../shared/config-error.js';
 import { messageOf } from '../../../shared/errors.js';
 import {
+  ChangeResult,
   RevisionFiles,
   type RevisionServiceServer,
   RevisionServiceService,
@@ -15,22 +16,31 @@ import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { Changes } from '../changes/changes.js';
 import { DamagedRevisionError } from '../changes/revisions/archive.js';
 import type { Publisher } from '../changes/revisions/publisher.js';
-import type { RevisionStore } from '../changes/revisions/revision-store.js';
+import { changeIdOf, type RevisionStore } from '../changes/revisions/revision-store.js';
 import { describeLoadError } from '../configuration/profiles/file-origin.js';
 import { storableText } from '../history/records/storable-text.js';
+import { SelectionError } from '../selection/selector.js';
 import { choices, identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
 import { planTimeoutMs, toWirePlan } from './convert-plan.js';
+import { selectionFailure } from './node-filter-argument.js';
 import { served } from './rpcs.js';
 
 export interface Publishing {
   readonly store: Pick<RevisionStore, 'history' | 'read'>;
   readonly publisher: Publisher;
+  readonly changes: Changes;
 }
 
-const idSchema = z.object({ id: z.string().regex(/^[0-9a-f]{16}$/, 'is not the ID of a revision') });
+export const revisionArgument = z.string().regex(/^[0-9a-f]{16}$/, 'is not the ID of a revision');
+export const commitArgument = z
+  .string()
+  .regex(/^(?:[0-9a-f]{7,64}(?:-dirty)?)?$/, 'expected a hash in hex, with or without -dirty');
+
+const idSchema = z.object({ id: revisionArgument });
 const proposeSchema = z.object({
   files: z.custom<RevisionFiles>((files) => files !== undefined, 'is required'),
 });
@@ -42,9 +52,7 @@ const planSchema = idSchema.extend({
 });
 const publishSchema = idSchema.extend({
   base: z.string(),
-  commit: z
-    .string()
-    .regex(/^(?:[0-9a-f]{7,64}(?:-dirty)?)?$/, 'expected a hash in hex, with or without -dirty'),
+  commit: commitArgument,
   isUndo: z.boolean(),
   stopRollouts: choices(z.guid('is not the ID of a rollout').toLowerCase(), 100),
 });
@@ -61,14 +69,24 @@ export function revisionService(publishing: Publishing | undefined, log: Logger)
       return await withRevisionErrors(() => handle(publishing, args, context), context.signal);
     });
   const implementation: RevisionServiceServer = {
-    listRevisions: handler(z.unknown(), async ({ store }) => ({
-      revisions: (await store.history()).publications.map(({ id, by, at, commit }) => ({
-        id,
-        publishedBy: by,
-        publishedAt: new Date(at),
-        commit,
-      })),
-    })),
+    listRevisions: handler(z.unknown(), async (site) => {
+      const { publications, changes } = await site.changes.history();
+      const revisions = publications.map((publication) => {
+        const { id, by, at, commit } = publication;
+        const change = changes.find((each) => each.id === changeIdOf(publication));
+        const result = change && ChangeResult[change.result];
+        return {
+          id,
+          publishedBy: by,
+          publishedAt: new Date(at),
+          commit,
+          change: change?.id,
+          result,
+          undoneBy: change?.undoneBy,
+        };
+      });
+      return { revisions };
+    }),
     getRevisionFiles: handler(idSchema, async ({ store }, { id }) => {
       const publication = (await store.history()).publications.find((each) => each.id === id);
       if (publication === undefined)
@@ -114,6 +132,7 @@ export function withRevisionErrors<T>(work: () => Promise<T>, signal: AbortSigna
 
 function toRpcError(cause: unknown): RpcError {
   if (cause instanceof RpcError) return cause;
+  if (cause instanceof SelectionError) return selectionFailure('select the nodes', cause);
   if (cause instanceof ConfigError) {
     const message = `the profiles are invalid: ${describeLoadError(cause)}`;
     return new RpcError(status.INVALID_ARGUMENT, message, { reason: 'PROFILES_INVALID' });

@@ -18,9 +18,9 @@ import { maxPageSize } from '../../../shared/grpc/pages.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import { nodesPerPart } from '../../../shared/model/rollout-limits.js';
+import { maxBatchSize, nodesPerPart } from '../../../shared/model/rollout-limits.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { RolloutAttention } from '../changes/rollouts/attention.js';
+import { type AttentionSources, RolloutAttention } from '../changes/rollouts/attention.js';
 import type { RolloutContext, RolloutSite } from '../changes/rollouts/context.js';
 import {
   absentPositions,
@@ -43,6 +43,7 @@ import { served } from './rpcs.js';
 
 export interface RolloutServiceOptions extends Pick<RolloutContext, 'membership'> {
   readonly site: RolloutSite;
+  readonly attention: Pick<AttentionSources, 'results' | 'undoOf'>;
   /** The services with the cluster's routing. */
   readonly services: readonly ServedService[];
   readonly profiles: Pick<ProfileSource, 'awaitReload'> | undefined;
@@ -52,6 +53,23 @@ export interface RolloutServiceOptions extends Pick<RolloutContext, 'membership'
 /** Bounds the validation of one request. */
 const maxNodesPerRequest = 1_000_000;
 
+/** The fields that StartRolloutRequest and ChangeOptions share. */
+export const paceArguments = {
+  batchSize: z
+    .number()
+    .min(0)
+    .max(maxBatchSize)
+    .transform((size) => size || 10),
+  maxFailures: z
+    .number()
+    .min(0)
+    .transform((failures) => failures || 1),
+  wait: z
+    .custom<Duration | undefined>()
+    .transform((wait) => (wait === undefined ? 600_000 : fromDuration(wait)))
+    .refine((ms) => ms > 0, 'must be greater than zero'),
+};
+
 const startSchema = z
   .object({
     operation: z
@@ -59,19 +77,7 @@ const startSchema = z
       .transform((number) => operationNames.find((name) => RolloutOperation[name] === number))
       .pipe(z.enum(operationNames)),
     identities: choices(identityArgument, maxNodesPerRequest).refine((list) => list.length > 0, 'is empty'),
-    batchSize: z
-      .number()
-      .min(0)
-      .max(1_000)
-      .transform((size) => size || 10),
-    maxFailures: z
-      .number()
-      .min(0)
-      .transform((failures) => failures || 1),
-    wait: z
-      .custom<Duration | undefined>()
-      .transform((wait) => (wait === undefined ? 600_000 : fromDuration(wait)))
-      .refine((ms) => ms > 0, 'must be greater than zero'),
+    ...paceArguments,
     force: z.boolean(),
     revision: z.string(),
     fingerprints: choices(fingerprintArgument, maxNodesPerRequest),
@@ -119,7 +125,7 @@ export function rolloutService(
   const { store } = site;
   const fleet = rolloutFleet(services);
   const rollouts = new Rollouts({ ...site, membership, log, fleet });
-  const attention = new RolloutAttention(site);
+  const attention = new RolloutAttention({ ...site, ...options.attention });
   const toWire = (rollout: Rollout) => toWireRollout(rollout, site);
   const waits = new TtlCache<string, { readonly waitingFor: string | undefined }>(site.clock, waitCache);
   const withWait = async (rollout: Rollout): Promise<WireRollout> => {
@@ -154,14 +160,9 @@ export function rolloutService(
         batch,
         node: node && { ...node, result: RolloutResult[node.result] },
       }));
-      const servesFailedProfile =
-        rollout.endedAt === undefined ? undefined : await attention.servesFailedProfile(rollout);
+      const failure = rollout.endedAt === undefined ? {} : await attention.failureOf(rollout);
       const canResume = await attention.canResume(rollout);
-      const undoRevision = await attention.undoRevision(rollout);
-      return {
-        rollout: { ...(await withWait(rollout)), servesFailedProfile, canResume, undoRevision },
-        entries,
-      };
+      return { rollout: { ...(await withWait(rollout)), ...failure, canResume }, entries };
     }),
     listRollouts: handler(z.unknown(), async () => ({
       rollouts: await Promise.all((await attention.list()).map(withWait)),

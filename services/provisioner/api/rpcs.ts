@@ -4,6 +4,7 @@ import type { ServiceDefinition } from '@grpc/grpc-js';
 import { RefusalServiceService } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
 import { AuthorityServiceService } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
 import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.js';
+import { ChangeServiceService } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { PeerServiceService } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { ProvisioningEventServiceService } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
@@ -82,6 +83,7 @@ const paged = { maxCalls: 128 } as const;
 /** Each call may wait for a node or for the store. */
 const dialling = { maxCalls: 256, maxRequestBytes: 64 << 10 } as const;
 const revisionUpload = { maxCalls: 8, maxRequestBytes: 65 << 20 } as const;
+const changeRequest = { maxCalls: 16, maxRequestBytes: maxRolloutRequestBytes } as const;
 
 const identity = (request: { readonly identity: string }) => request.identity;
 const any = { to: 'ANY' } as const;
@@ -138,6 +140,14 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     proposeRevision: { access: admins, limits: revisionUpload, route: any },
     planCandidate: { access: admins, limits: { maxCalls: 16 }, route: any },
     publishRevision: { access: admins, limits: { maxCalls: 16, maxRequestBytes: 64 << 10 }, route: any },
+  }),
+  ...declare(ChangeServiceService, {
+    proposeUndo: { access: admins, limits: { maxCalls: 8, maxRequestBytes: 64 << 10 }, route: any },
+    planChange: { access: admins, limits: changeRequest, route: any },
+    applyChange: { access: admins, limits: changeRequest, route: any },
+    getChange: { access: readers, limits: paged, route: any },
+    listChanges: { access: readers, limits: paged, route: any },
+    stopChange: { access: operators, limits: dialling, route: any },
   }),
   ...declare(AuthorityServiceService, {
     getAuthorities: { access: readers, limits: paged, route: any },

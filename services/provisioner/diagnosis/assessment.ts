@@ -35,9 +35,14 @@ export function secretMissing(subject: Subject): Detected {
   return { cause: 'cannot be updated, because a secret is missing', details: message, reason };
 }
 
+export function frozen({ record: { assessment } }: Subject): Detected {
+  if (!assessment?.isFrozen) return undefined;
+  return { cause: 'is frozen by its profile', details: assessment.message, reason: 'FROZEN' };
+}
+
 export function updateBlocked(subject: Subject): Detected {
-  const { isBlocked, isProfileLost, reason, inputs } = obstacleOf(subject) ?? {};
-  if (!isBlocked || isProfileLost || reason === refusalReason || reason === 'SECRET_MISSING')
+  const { isBlocked, isProfileLost, isFrozen, reason, inputs } = obstacleOf(subject) ?? {};
+  if (!isBlocked || isProfileLost || isFrozen || reason === refusalReason || reason === 'SECRET_MISSING')
     return undefined;
   const code = plannedCause(reason, inputs?.profile, subject.site.traits);
   const { cause, remedy = [] } = explain(subject, 'cannot be updated', code);

@@ -4,7 +4,7 @@ import { pausedAdvice } from '../../../shared/grpc/obstacle.js';
 import { renderAdvice, type Step, stepsOf } from '../../../shared/model/advice.js';
 import type { Diagnosis, Finding, Health } from '../model/finding.js';
 import { conditionOf } from '../model/node-condition.js';
-import type { Assessment, NodeRecord } from '../model/node-record.js';
+import { type Assessment, isUpToDate, type NodeRecord } from '../model/node-record.js';
 import { circumstancesOf } from './circumstances.js';
 import { describeConflict, replacementOf } from './machines.js';
 import { type FindingCode, findingCodes, rules } from './rules.js';
@@ -83,7 +83,21 @@ function adviceOf(own: Found, all: readonly Found[], { record, site }: Subject):
   const { code, remedy = [], advice = rules[code].advice, nodeKey } = own;
   const known = { ...circumstancesOf(site.traits, record), identity: record.identity, nodeKey };
   const steps = stepsOf([remedy, advice], known);
-  return renderAdvice([obstacleTo(steps, all, site) ?? [], steps], known);
+  const caution = obstacleTo(steps, all, site) ?? failureElsewhere(steps, record, site);
+  return renderAdvice([caution ?? [], steps], known);
+}
+
+function failureElsewhere(
+  steps: readonly Step[],
+  { identity, profile, assessment }: NodeRecord,
+  { failedProfiles }: SiteState,
+): string | undefined {
+  if (isUpToDate(assessment) || !steps.some(({ kind }) => kind === 'UPDATE')) return undefined;
+  const other = failedProfiles
+    ?.get(assessment?.inputs?.profile ?? profile ?? '')
+    ?.find((each) => each !== identity);
+  if (other === undefined) return undefined;
+  return `The new content of its profile has failed on ${other}, so see "slipway why ${other}" first`;
 }
 
 function obstacleTo(steps: readonly Step[], all: readonly Found[], site: SiteState): string | undefined {

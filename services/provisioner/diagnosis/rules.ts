@@ -157,7 +157,7 @@ const table = {
     health: 'FAILING',
     title: 'that cannot be updated',
     meaning:
-      "An update would fail or be deferred, as after a mistake in a template. Ends when the node's plan has no failure",
+      "An update would fail, or the helper would defer it, as after a mistake in a template. Ends when the node's plan has no failure",
     advice: [assessment.showMessage, 'Correct its cause'],
     groupAdvice: listReasons,
     isPlanResult: true,
@@ -384,6 +384,17 @@ const table = {
     advice: causes.NODE_RETIRED.remedy,
     inAnyState: true,
     detect: provisioning.retired,
+  },
+  FROZEN: {
+    severity: 'INFO',
+    health: 'WELL',
+    title: 'frozen',
+    meaning:
+      "The node's profile has `defer`. The node keeps its files and its renewals, and rollouts skip it. Ends when no profile defers it",
+    advice: step('EDIT_PROFILES', 'When the node is to be updated again, remove defer from its profile'),
+    isPlanResult: true,
+    blocksUpdates: true,
+    detect: assessment.frozen,
   },
   NAME_CLAIMED: {
     severity: 'INFO',

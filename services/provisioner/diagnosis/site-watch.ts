@@ -9,7 +9,7 @@ import { type Diagnose, diagnose } from './diagnose.js';
 import { claimTtlMs } from './machines.js';
 import type { NameClaim, SiteState, SiteTraits } from './subject.js';
 
-export interface RolloutState extends Pick<SiteState, 'missedUpdates' | 'queuedIn'> {
+export interface RolloutState extends Pick<SiteState, 'missedUpdates' | 'queuedIn' | 'failedProfiles'> {
   /** The IDs that `queuedIn` can return. */
   readonly running?: readonly string[];
 }
@@ -94,7 +94,11 @@ export class SiteWatch {
 
   /** Returns text that changes with the state that can affect every node. */
   cacheKey(): string {
-    return JSON.stringify([this.#siteWide(), this.#rollouts.running]);
+    return JSON.stringify([
+      this.#siteWide(),
+      this.#rollouts.running,
+      [...(this.#rollouts.failedProfiles ?? [])],
+    ]);
   }
 
   /** A change of one of these values makes the provisioner count all nodes again. */

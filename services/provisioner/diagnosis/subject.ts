@@ -29,6 +29,8 @@ export interface SiteState {
   readonly applicants: ReadonlyMap<string, Pick<Refusal, 'reason' | 'nodeKey'>>;
   /** The newest update that each node has missed. */
   readonly missedUpdates: ReadonlyMap<string, AbsentUpdate>;
+  /** By profile: up to two nodes on which its current content has failed. */
+  readonly failedProfiles?: ReadonlyMap<string, readonly string[]>;
   /** Returns the ID of a running update that has yet to reach the node. */
   queuedIn(identity: string): string | undefined;
   /** Returns true if the node's inputs have changed since its stored assessment. */

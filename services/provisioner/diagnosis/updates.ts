@@ -173,6 +173,7 @@ function needsUpdate(
   force: boolean,
   missedAt: number,
 ): boolean {
+  if (assessment?.isFrozen) return false;
   // An assessment never calls the helper, so only a profile can show that a node needs no update.
   if (force || !profile) return true;
   return !isUpToDate(assessment) && becameCurrentAt <= missedAt;

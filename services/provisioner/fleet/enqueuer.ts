@@ -3,6 +3,7 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { EventSink } from '../model/event.js';
 import { inventoryTtlIntervals } from '../model/inventory.js';
 import type { SightedNode } from '../model/node-event.js';
@@ -28,6 +29,8 @@ export interface EnqueuerOptions {
   readonly random: Random;
   readonly sink: EventSink;
   readonly policy: () => DispositionPolicy;
+  /** Returns true if the profiles have changed what the node's last run delivered. Never rejects. */
+  readonly hasNewContent?: ((identity: Identity) => Promise<boolean>) | undefined;
   /** Called when a backoff has ended, which may have queued a host. */
   readonly queued: () => void;
 }
@@ -70,6 +73,14 @@ export class Enqueuer {
       host.fetched = kept;
     }
     hosts.backOff(host, ms, () => this.endBackoff(host));
+    void this.retryWithNewContent(host);
+  }
+
+  /** Ends a host's backoff if it would now receive other content than that which has failed. */
+  async retryWithNewContent(host: Host): Promise<void> {
+    const { hosts, hasNewContent } = this.#options;
+    if (!(await hasNewContent?.(host.identity))) return;
+    if (hosts.get(host.identity) === host && host.state.kind === 'BACKING_OFF') this.endBackoff(host);
   }
 
   endBackoff(host: Host): void {

@@ -7,12 +7,12 @@ import type { BootId, Identity } from '../../../shared/model/identity.js';
 import type { EventSink, ReleaseCause } from '../model/event.js';
 import type { HostEvent } from '../model/node-event.js';
 import { isUpgradedBoot } from '../model/node-past.js';
-import type { RecordOf } from '../model/node-record.js';
+import { lastFinishedRun, type RecordOf } from '../model/node-record.js';
 import type { StartRun } from '../run/run.js';
 import { type ActivationFailuresOptions, handleActivationFailure } from './activation-failures.js';
 import { type Action, admission, classifyEvent, type HostState } from './admission.js';
 import type { Breaker } from './breaker.js';
-import { Enqueuer } from './enqueuer.js';
+import { Enqueuer, type EnqueuerOptions } from './enqueuer.js';
 import { type Host, learnBootOfRun, recordEvent } from './host.js';
 import { HostReader, type HostView } from './host-reader.js';
 import { Hosts } from './hosts.js';
@@ -36,6 +36,7 @@ export interface FleetOptions {
   readonly startRun: StartRun;
   /** The fleet keeps no history of its own. A record must include each event as soon as `sink` has received it. */
   readonly recordOf: RecordOf;
+  readonly hasNewContent?: EnqueuerOptions['hasNewContent'];
   /** Called just before a host is released. */
   readonly onRelease?: (host: HostView, cause: ReleaseCause) => void;
   readonly sink: EventSink;
@@ -147,11 +148,13 @@ export class Fleet {
     else this.#workers.interrupt('NO_LEASE');
   }
 
-  /** Ends the backoff of the hosts that were refused or whose profile failed, because the result may now differ. */
+  /** Ends the backoff of the hosts whose run may now have another result. */
   profilesChanged(): void {
-    for (const host of [...this.#hosts.from('')]) {
-      const cause = findCause(this.#recordOf(host.identity)?.reason);
-      if (host.state.kind === 'BACKING_OFF' && cause?.endsWithEdit) this.#enqueuer.endBackoff(host);
+    for (const host of [...this.#hosts.from('')].filter(({ state }) => state.kind === 'BACKING_OFF')) {
+      const record = this.#recordOf(host.identity);
+      const cause = findCause(record && (record.reason || lastFinishedRun(record)?.cause));
+      if (cause?.endsWithEdit) this.#enqueuer.endBackoff(host);
+      else void this.#enqueuer.retryWithNewContent(host);
     }
   }
 

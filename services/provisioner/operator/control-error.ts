@@ -7,6 +7,8 @@ import { retiredMessage } from '../model/binding.js';
 export type ControlErrorKind =
   /** The host is unknown and the request has no address. */
   | 'UNKNOWN_HOST'
+  /** Another object of the request is unknown. */
+  | 'NOT_FOUND'
   /** The address is invalid or outside the allowed networks. */
   | 'BAD_ADDRESS'
   /** The request is not possible in the current state; see `reason`. */

@@ -2,6 +2,9 @@
 // a `SpaceName` or a `SiteKey`, and these tables compile only with a row for each.
 
 import { z } from 'zod';
+import { changeSchema } from '../changes/change.js';
+import { scopePageSchema } from '../changes/change-store.js';
+import { failedContentSchema } from '../changes/content-results.js';
 import { chunkSchema, historySchema } from '../changes/revisions/revision-store.js';
 import { absencePageSchema, headSchema } from '../changes/rollouts/head-format.js';
 import { claimSchema, entriesSchema } from '../changes/rollouts/rollout.js';
@@ -33,6 +36,11 @@ const spaceRules: Readonly<Record<Exclude<SpaceName, typeof siteSpace>, SpaceRul
   // A token that was issued after the backup is still valid, so an admin must be able to find it.
   'issued-tokens': merged(issuedTokenSchema, (backup) => backup),
   'revision-chunks': fromBackup(chunkSchema),
+  // A change names the old log, which ends it without an undo.
+  changes: fromBackup(changeSchema),
+  'change-scopes': fromBackup(scopePageSchema),
+  // The owners complete this index from their records.
+  'failed-content': fromBackup(failedContentSchema),
   // A rollout names the old log, which stops it.
   rollouts: fromBackup(headSchema),
   'rollout-pages': fromBackup(z.union([selectionPageSchema, entriesSchema, absencePageSchema])),

@@ -1,8 +1,11 @@
-// Opens the profiles of a site that publishes them, and builds the publisher.
+// Opens the profiles of a site that publishes them, and builds the publisher and the changes.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Publishing } from '../api/revision-service.js';
+import { ChangeStore } from '../changes/change-store.js';
+import { Changes } from '../changes/changes.js';
+import type { ChangeContext } from '../changes/context.js';
 import { PublishedOrigin } from '../changes/revisions/published-origin.js';
 import { Publisher, type PublisherOptions } from '../changes/revisions/publisher.js';
 import { RevisionStore } from '../changes/revisions/revision-store.js';
@@ -10,6 +13,7 @@ import type { ProvisionerConfig } from '../config.js';
 import { ProfileSource } from '../configuration/profiles/profile-source.js';
 import { siteFeatures } from '../configuration/profiles/warnings.js';
 import type { KeyedStore } from '../store/keyed-store.js';
+import type { Provisioner } from '../wiring.js';
 
 export interface PublishedSite {
   readonly keyedStore: KeyedStore;
@@ -18,15 +22,20 @@ export interface PublishedSite {
   readonly log: Logger;
 }
 
-type PublisherParts = Omit<
-  PublisherOptions,
-  'store' | 'profiles' | 'features' | 'secretsDirectory' | 'memberName' | keyof PublishedSite
->;
+interface PublishingParts
+  extends Pick<PublisherOptions, 'peers' | 'offer'>,
+    Pick<ChangeContext, 'membership' | 'rollouts' | 'flushEvents'> {
+  readonly provisioner: Pick<
+    Provisioner,
+    'planner' | 'plannerFor' | 'rolloutSite' | 'results' | 'nodes' | 'events' | 'pause' | 'watchingSince'
+  >;
+}
 
 export interface PublishedProfiles {
   /** It has no revision until it is refreshed. */
   readonly profiles: ProfileSource;
-  startPublishing(parts: PublisherParts): Publishing;
+  /** The caller starts the changes with `watch`, and closes them and the publisher. */
+  startPublishing(parts: PublishingParts): Publishing;
 }
 
 /** Does no I/O. */
@@ -38,11 +47,17 @@ export async function openPublishedProfiles(
   const common = { ...site, store, features: siteFeatures(config), secretsDirectory: config.secrets_dir };
   const profiles = await ProfileSource.from(new PublishedOrigin(common), common);
   const memberName = config.member?.name;
-  return {
-    profiles,
-    startPublishing: (parts) => ({
-      store,
-      publisher: new Publisher({ ...parts, ...common, profiles, memberName }),
-    }),
+  const startPublishing = ({ provisioner, ...others }: PublishingParts): Publishing => {
+    const parts = { ...provisioner, ...others, ...common, profiles };
+    const publisher = new Publisher({ ...parts, memberName });
+    const changes = new Changes({
+      ...parts,
+      store: new ChangeStore(keyedStore),
+      revisions: store,
+      publisher,
+      isPaused: () => provisioner.pause.record !== undefined,
+    });
+    return { store, publisher, changes };
   };
+  return { profiles, startPublishing };
 }

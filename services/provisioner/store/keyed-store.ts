@@ -7,7 +7,10 @@ export const siteSpace = 'site';
 export type SpaceName =
   | typeof siteSpace
   | 'bindings'
+  | 'change-scopes'
+  | 'changes'
   | 'deliveries'
+  | 'failed-content'
   | 'forgotten'
   | 'issued-tokens'
   | 'revision-chunks'

@@ -22,6 +22,7 @@ const requestSchema = z.strictObject({
   allowRemoval: z.boolean().optional(),
   force: z.boolean().optional(),
   reuseAssessments: z.boolean().optional(),
+  change: z.enum(['BRIEF', 'FULL']).optional(),
 } satisfies Record<keyof ShareRequest, unknown>);
 
 const maxWaitMs = 10_000;

@@ -2,33 +2,22 @@
 
 import type { Bundle } from '../../configuration/profiles/bundle.js';
 import type { ProfileSet } from '../../configuration/profiles/profile-set.js';
-import type { NodeRecord } from '../../model/node-record.js';
+import { isUpToDate, type NodeRecord } from '../../model/node-record.js';
+import { changedPaths } from '../../model/update-changes.js';
 import type { PlanEvaluation } from '../../updates/plan/evaluator.js';
 import type { PlannedCandidate, Planner } from '../../updates/plan/planner.js';
 import type { Verdict } from '../../updates/plan/verdict.js';
 import type { RolloutSite } from '../rollouts/context.js';
-import { checkProfiles } from '../rollouts/planned.js';
-import { type Rollout, untouchedCount, untouchedPositions } from '../rollouts/rollout.js';
+import { type AffectedRollouts, affectedRollouts } from './affected-rollouts.js';
 
 export interface CandidateSite {
   /** Plans with the current revision. */
-  readonly planner: Pick<Planner, 'evaluator'>;
+  readonly planner: Pick<Planner, 'evaluate'>;
   readonly profiles: { readonly current: ProfileSet };
   /** Returns a planner that uses another set, and that leaves time for other work if its templates are slow. */
   readonly plannerFor: (set: ProfileSet, candidate?: PlannedCandidate) => Planner;
   readonly rolloutSite: RolloutSite;
 }
-
-/** The IDs of running updates. */
-export interface AffectedRollouts {
-  /** They would meet a node with other content than they planned. */
-  readonly outdated: string[];
-  /** There was no time to check all their remaining nodes. */
-  readonly unchecked: string[];
-}
-
-const maxRolloutCheckMs = 20_000;
-const positionsPerRead = 500;
 
 export class Candidate implements PlannedCandidate {
   /** The revision's ID, which does not depend on secrets. */
@@ -47,6 +36,10 @@ export class Candidate implements PlannedCandidate {
     this.planner = site.plannerFor(set, this);
   }
 
+  get data(): ProfileSet['data'] {
+    return this.#set.data;
+  }
+
   /** @throws the store's error; the signal's reason if it is aborted */
   async whyBroken(
     record: NodeRecord,
@@ -58,23 +51,27 @@ export class Candidate implements PlannedCandidate {
     return (await this.#failsAlready(record, reason, evaluation)) ? undefined : reason;
   }
 
+  /** @throws the store's error; the signal's reason if it is aborted */
+  async earlierPaths(
+    record: NodeRecord,
+    verdict: Verdict,
+    evaluation: PlanEvaluation,
+  ): Promise<string[] | undefined> {
+    if (verdict.result !== 'CHANGED' || isUpToDate(record.assessment)) return undefined;
+    const pending = new Set(changedPaths(await this.#site.planner.evaluate(record, evaluation)));
+    return changedPaths(verdict).filter((path) => pending.has(path));
+  }
+
   /** @throws the store's error */
-  async affectedRollouts(): Promise<AffectedRollouts> {
-    const { store, clock } = this.#site.rolloutSite;
-    const endsAt = clock.monotonic() + maxRolloutCheckMs;
-    const affected: AffectedRollouts = { outdated: [], unchecked: [] };
-    for (const rollout of await store.list()) {
-      if (rollout.operation !== 'UPDATE' || rollout.state !== 'RUNNING') continue;
-      const result = await this.#check(rollout, endsAt);
-      if (result !== 'unaffected') affected[result].push(rollout.id);
-    }
-    return affected;
+  affectedRollouts(): Promise<AffectedRollouts> {
+    const { evaluator } = this.planner;
+    return affectedRollouts({ ...this.#site.rolloutSite, evaluator, revision: () => this.#set.revision });
   }
 
   /** Returns true if the current revision gives the node the same reason. */
   async #failsAlready(record: NodeRecord, reason: string, evaluation: PlanEvaluation): Promise<boolean> {
     const { planner, profiles } = this.#site;
-    const current = breakageOf(await planner.evaluator.verdict(record, evaluation));
+    const current = breakageOf(await planner.evaluate(record, evaluation));
     if (current === reason) return true;
     return (await this.#revealFailure(current, profiles.current, record, evaluation)) === reason;
   }
@@ -87,28 +84,9 @@ export class Candidate implements PlannedCandidate {
     evaluation: PlanEvaluation,
   ): Promise<string | undefined> {
     if (reason !== 'SECRET_MISSING') return reason;
-    const { evaluator } = this.#site.plannerFor({ ...set, secrets: new Map() });
-    const masked = await evaluator.verdict(record, { ...evaluation, allowRemoval: true });
+    const planner = this.#site.plannerFor({ ...set, secrets: new Map() });
+    const masked = await planner.evaluate(record, { ...evaluation, allowRemoval: true });
     return masked.reason === 'PROFILE_FAILED' ? masked.reason : reason;
-  }
-
-  async #check(rollout: Rollout, endsAt: number): Promise<keyof AffectedRollouts | 'unaffected'> {
-    const site: RolloutSite = {
-      ...this.#site.rolloutSite,
-      evaluator: this.planner.evaluator,
-      revision: () => this.#set.revision,
-    };
-    for (let offset = 0; offset < untouchedCount(rollout); offset += positionsPerRead) {
-      const positions = untouchedPositions(rollout, offset, positionsPerRead);
-      const identities = await site.store.identities(rollout.id, positions);
-      const fingerprints = await site.store.fingerprints(rollout, positions);
-      for (const record of await site.records(identities)) {
-        if (site.clock.monotonic() >= endsAt) return 'unchecked';
-        const fingerprint = fingerprints[identities.indexOf(record.identity)];
-        if ((await checkProfiles(site, rollout, fingerprint, record)) === 'EDITED') return 'outdated';
-      }
-    }
-    return 'unaffected';
   }
 }
 

@@ -100,22 +100,6 @@ describe('the published origin', () => {
     ]);
   });
 
-  it('offers the earlier revisions as an undo, except after an undo', async () => {
-    const { origin, publish } = open();
-    const undoAfter = async (id: string, isUndo = false) => {
-      await publish(id, undefined, isUndo);
-      await origin.poll();
-      return origin.publication.undoCandidates;
-    };
-    const undos = [
-      await undoAfter('a'),
-      await undoAfter('b'),
-      await undoAfter('a', true),
-      await undoAfter('b'),
-    ];
-    expect(undos).toEqual([[], ['a'], [], ['a', 'a']]);
-  });
-
   it('counts as restored from a new log until the next publication', async () => {
     const { origin, site, publish } = open();
     await publish('a');

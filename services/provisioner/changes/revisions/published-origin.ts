@@ -48,11 +48,10 @@ export class PublishedOrigin implements ProfileOrigin {
   }
 
   get publication(): PublicationStatus {
-    const [latest, ...earlier] = this.#history?.publications ?? [];
+    const latest = this.#history?.publications[0];
     return {
       publishedBy: latest?.by ?? '',
       isRestored: latest !== undefined && isRestoredSince(this.#history?.logId, this.#options.logId()),
-      undoCandidates: latest?.isUndo ? [] : earlier.map(({ id }) => id).filter((id) => id !== latest?.id),
     };
   }
 

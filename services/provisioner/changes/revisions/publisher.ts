@@ -3,6 +3,7 @@
 import type { Clock } from '../../../../shared/async/clock.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { TtlCache } from '../../../../shared/async/ttl-cache.js';
+import { ConfigError } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
@@ -16,8 +17,9 @@ import { isRestoredSince } from '../../model/restored.js';
 import { ControlError } from '../../operator/control-error.js';
 import { profilesChanged } from '../rollouts/rollout.js';
 import type { Rollouts } from '../rollouts/rollouts.js';
+import { DamagedRevisionError } from './archive.js';
 import { Candidate, type CandidateSite } from './candidate.js';
-import type { History, RevisionStore } from './revision-store.js';
+import type { History, Publication, RevisionStore } from './revision-store.js';
 
 export interface PublisherOptions extends CandidateSite {
   readonly store: RevisionStore;
@@ -61,6 +63,11 @@ export interface PublishRequest {
   readonly stopRollouts: readonly string[];
 }
 
+export interface CommitRequest extends Pick<PublishRequest, 'base' | 'commit' | 'isUndo'> {
+  readonly by: string;
+  readonly change?: string;
+}
+
 /** A candidate with a large data file takes as much memory as the profiles in use. */
 const candidateCache = { maxEntries: 2, ttlMs: 15 * 60_000 };
 const maxMemberWaitMs = 60_000;
@@ -102,18 +109,34 @@ export class Publisher {
       base: history.version,
       warnings,
       outdatedRollouts: rollouts.outdated,
-      needsPublishing: !this.#isInUse(history) || this.#isRestored(history),
+      needsPublishing: !this.isInUse(currentId) || currentId === '' || this.#isRestored(history),
     };
   }
 
   /** Keeps a candidate in memory. @throws ConfigError if the profiles are invalid */
   async load(bundle: Bundle, signal: AbortSignal): Promise<LoadedCandidate> {
+    const loaded = await this.#compile(bundle, signal);
+    this.#candidates.set(loaded.candidate.id, loaded.candidate);
+    return loaded;
+  }
+
+  /** Loads a stored revision without keeping it. Returns undefined if it is damaged or no longer valid. */
+  async open(publication: Publication): Promise<Candidate | undefined> {
+    try {
+      const bundle = await this.#options.store.read(publication);
+      return (await this.#compile(bundle, new AbortController().signal)).candidate;
+    } catch (error) {
+      if (error instanceof ConfigError || error instanceof DamagedRevisionError) return undefined;
+      throw error;
+    }
+  }
+
+  async #compile(bundle: Bundle, signal: AbortSignal): Promise<LoadedCandidate> {
     const { profiles, features, secretsDirectory } = this.#options;
     const loaded = await this.#loading.use(() => loadBundle(bundle, features), signal);
     await profiles.refresh();
     const { set, problems } = await profiles.withSecrets({ ...loaded, secretsDirectory });
     const candidate = new Candidate(loaded.set.revision, bundle, set, this.#options);
-    this.#candidates.set(candidate.id, candidate);
     return { candidate, warnings: loaded.warnings, problems };
   }
 
@@ -130,44 +153,66 @@ export class Publisher {
     return candidate;
   }
 
-  /** Returns the members that have not loaded the revision in time. */
+  /** Publishes without a change. Returns the members that have not loaded the revision in time. */
   async publish(request: PublishRequest, by: string, signal: AbortSignal): Promise<string[]> {
-    const { store, profiles, peers, events } = this.#options;
-    const { id, base, commit } = request;
-    const { bundle } = this.candidate(id);
+    const { id, commit, stopRollouts } = request;
+    const previousRevision = await this.commit(this.candidate(id), { ...request, by }, signal);
+    this.#options.events.publish({ type: 'PROFILES_PUBLISHED', by, revision: id, previousRevision, commit });
+    await this.cleanUp(stopRollouts, by);
+    await this.refresh();
+    return await this.lateMembers();
+  }
+
+  /** Makes a candidate the current revision in the store. Returns the ID of the previous one, which may be empty. */
+  async commit({ id, bundle }: Candidate, request: CommitRequest, signal: AbortSignal): Promise<string> {
+    const { store, logId, clock } = this.#options;
+    const { base, by, commit, isUndo, change } = request;
     await this.#checkMembers();
     const history = await store.history();
     if (history.version !== base) throw revisionChanged(history);
-    const isStored = await this.#store(history, bundle, request, by, signal);
-    if (isStored) {
-      const previousRevision = history.publications[0]?.id ?? '';
-      events.publish({ type: 'PROFILES_PUBLISHED', by, revision: id, previousRevision, commit });
-    }
-    await this.#cleanUp(isStored ? request.stopRollouts : [], by);
-    if (!isStored) throw revisionChanged(await store.history());
-    await profiles.refresh();
-    return await peers.differingMembers('profiles', maxMemberWaitMs);
+    const isStored =
+      (await this.publicationOf(history, id)) === 'NEW'
+        ? await store.publish(
+            history,
+            bundle,
+            { id, by, at: clock.now(), commit, isUndo, change },
+            logId(),
+            signal,
+          )
+        : await store.confirm(history, logId());
+    if (isStored) return history.publications[0]?.id ?? '';
+    await this.cleanUp([], by);
+    throw revisionChanged(await store.history());
+  }
+
+  /** Returns what it takes to make a revision current and usable. CONFIRMED follows a restore. */
+  async publicationOf(history: History, id: string): Promise<'NEW' | 'CONFIRMED' | 'NONE'> {
+    if (history.publications[0]?.id !== id) return 'NEW';
+    await this.refresh();
+    if (!this.isInUse(id)) return 'NEW';
+    return this.#isRestored(history) ? 'CONFIRMED' : 'NONE';
+  }
+
+  isInUse(id: string): boolean {
+    return withoutSecrets(this.#options.profiles.current.revision) === id;
+  }
+
+  /** Loads the current revision on this member, unless the store fails. */
+  refresh(): Promise<void> {
+    return this.#options.profiles.refresh();
+  }
+
+  /** Waits until the other members use this member's revision and secrets, and returns those that still do not. */
+  lateMembers(): Promise<string[]> {
+    return this.#options.peers.differingMembers('profiles', maxMemberWaitMs);
   }
 
   close(): void {
     this.#candidates.stopPurging();
   }
 
-  /** Returns false if someone else was first. */
-  #store(
-    history: History,
-    bundle: Bundle,
-    { id, commit, isUndo }: PublishRequest,
-    by: string,
-    signal: AbortSignal,
-  ): Promise<boolean> {
-    const { store, logId, clock } = this.#options;
-    if (history.publications[0]?.id === id && this.#isInUse(history)) return store.confirm(history, logId());
-    return store.publish(history, bundle, { id, by, at: clock.now(), commit, isUndo }, logId(), signal);
-  }
-
-  /** A failure is harmless: a rollout also stops at its first outdated node, and the next publication deletes the chunks. */
-  async #cleanUp(outdatedRollouts: readonly string[], by: string): Promise<void> {
+  /** Never rejects. A failure is harmless: a rollout also stops at its first outdated node, and the next publication deletes the chunks. */
+  async cleanUp(outdatedRollouts: readonly string[], by: string): Promise<void> {
     const { store, rollouts, log } = this.#options;
     try {
       for (const id of outdatedRollouts) await rollouts.stop(id, by, profilesChanged);
@@ -186,16 +231,13 @@ export class Publisher {
       throw new ControlError('NOT_NOW', 'MEMBERS_DIFFER', `cannot publish: ${obstacles.join('; ')}`);
   }
 
-  #isInUse({ publications: [latest] }: History): boolean {
-    return withoutSecrets(this.#options.profiles.current.revision) === latest?.id;
-  }
-
   #isRestored(history: History): boolean {
     return isRestoredSince(history.logId, this.#options.logId());
   }
 }
 
-function revisionChanged({ publications: [latest] }: History): ControlError {
+/** Returns the error for a publication whose review is outdated. */
+export function revisionChanged({ publications: [latest] }: History): ControlError {
   const what = latest
     ? `revision ${shortRevision(latest.id)} of ${latest.by} is now current`
     : 'the store was replaced';

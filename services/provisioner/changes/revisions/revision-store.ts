@@ -17,7 +17,7 @@ const publicationSchema = z.object({
   isUndo: z.boolean(),
   /** Counts the site's publications, from 1. */
   sequence: z.int(),
-  /** `SEQUENCE/UUID`. The chunks have the keys `prefix/0`, `prefix/1` and so on. */
+  /** `SEQUENCE/UUID`, in which the UUID is the ID of its change. The chunks have the keys `prefix/0`, `prefix/1` and so on. */
   prefix: z.string(),
   /** The size of the archive. */
   bytes: z.int(),
@@ -84,13 +84,16 @@ export class RevisionStore {
   async publish(
     base: History,
     bundle: Bundle,
-    details: Pick<Publication, 'id' | 'by' | 'at' | 'commit' | 'isUndo'>,
+    {
+      change = randomUUID(),
+      ...details
+    }: Pick<Publication, 'id' | 'by' | 'at' | 'commit' | 'isUndo'> & { readonly change?: string | undefined },
     logId: string,
     signal?: AbortSignal,
   ): Promise<boolean> {
     const archive = await packBundle(bundle);
     const sequence = (base.publications[0]?.sequence ?? 0) + 1;
-    const prefix = `${sequence}/${randomUUID()}`;
+    const prefix = `${sequence}/${change}`;
     try {
       await this.#writeChunks(prefix, archive, signal);
     } catch (error) {
@@ -148,6 +151,11 @@ export class RevisionStore {
     });
     return status === 'OK';
   }
+}
+
+/** Returns the ID of the change that made a publication. */
+export function changeIdOf({ prefix }: Publication): string {
+  return prefix.slice(prefix.indexOf('/') + 1);
 }
 
 function retained(publications: readonly Publication[]): Publication[] {

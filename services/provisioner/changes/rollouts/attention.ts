@@ -1,100 +1,93 @@
 // Decides which rollouts need an operator. It uses only the shared stores and the profiles, so every cluster member gives
 // the same answer, also after a restart.
 
-import { LRUCache } from 'lru-cache';
-import { findCause } from '../../../../shared/model/causes.js';
-import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { currentFallback } from '../../model/agent-upgrade.js';
-import { parseFingerprint } from '../../model/fingerprint.js';
-import { lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
+import { shortChange } from '../../../../shared/model/change-id.js';
+import type { ContentFailure } from '../../model/content-failure.js';
+import type { NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
-import { checkProfiles, hasEditedNextNode } from './planned.js';
-import { absentPositions, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
+import { hasEditedNextNode } from './planned.js';
+import { absentPositions, isActive, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
 
-export interface ListedRollout extends Rollout {
-  readonly needsFollowUp: boolean;
+export interface RolloutUndo {
+  readonly change: string;
+  /** The revision to go back to, if there is one. */
+  readonly revision: string | undefined;
+  /** Why the provisioner did not undo the change, although it was asked to. */
+  readonly declined: string | undefined;
+}
+
+export interface AttentionSources extends RolloutSite {
+  readonly results: {
+    failedUpdates(): Promise<
+      readonly { readonly failure: ContentFailure; readonly servedBy: string | undefined }[]
+    >;
+  };
+  /** Returns undefined if the site does not publish its profiles. */
+  undoOf(rollout: Rollout): Promise<RolloutUndo | undefined>;
+}
+
+export interface RolloutFailure {
+  /** True if a profile still gives a node the content with which its update failed. */
   readonly servesFailedProfile: boolean;
+  readonly undoRevision?: string | undefined;
+  readonly undoChange?: string | undefined;
+  readonly undoDeclined?: string | undefined;
+}
+
+export interface ListedRollout extends Rollout, RolloutFailure {
+  readonly needsFollowUp: boolean;
   /** Undefined unless it needs a follow-up. */
   readonly canResume: boolean | undefined;
-  readonly undoRevision: string | undefined;
   /** Undefined unless it needs an operator. */
   readonly advice: string | undefined;
 }
 
-interface Failures {
-  /** The rollout's count of failures when they were read. */
-  readonly count: number;
-  /** The nodes whose failure concerns their content, oldest first. */
-  readonly identities: readonly string[];
-  /** A sample of them, with their planned fingerprints. */
-  readonly sampled: ReadonlyMap<string, string | undefined>;
-}
-
 const followUpMs = 7 * 86_400_000;
-/** Bounds the records that each poll reads for a rollout. */
+/** Bounds the remaining nodes whose records each poll reads for a stopped rollout. */
 const sampleSize = 50;
 
 /** Methods reject with the store's error. */
 export class RolloutAttention {
   /** The latest result of {@link list}. */
   lastListed: readonly ListedRollout[] = [];
-  readonly #site: RolloutSite;
-  readonly #failures = new LRUCache<string, Failures>({ max: 300 });
+  readonly #site: AttentionSources;
 
-  constructor(site: RolloutSite) {
+  constructor(site: AttentionSources) {
     this.#site = site;
   }
 
   /** Returns the rollouts, newest first. */
   async list(): Promise<ListedRollout[]> {
     const listed: ListedRollout[] = [];
-    for (const rollout of await this.#site.store.list()) {
-      if (rollout.state === 'HIDDEN') continue;
+    const rollouts = await this.#site.store.list();
+    const serving = await this.#servingFailures();
+    for (const rollout of rollouts.filter(({ state }) => state !== 'HIDDEN')) {
       const needsFollowUp = await this.#needsFollowUp(rollout, listed);
-      const servesFailedProfile = await this.servesFailedProfile(rollout);
       const canResume = needsFollowUp ? await this.canResume(rollout) : undefined;
-      const undoRevision = await this.undoRevision(rollout);
-      const found = { ...rollout, needsFollowUp, servesFailedProfile, canResume, undoRevision };
+      const found = { ...rollout, ...(await this.#failureOf(rollout, serving)), needsFollowUp, canResume };
       listed.push({ ...found, advice: adviceFor(found) });
     }
     this.lastListed = listed;
     return listed;
   }
 
-  /** Returns true if a profile still gives a node the content with which its update failed. */
-  async servesFailedProfile(rollout: Rollout): Promise<boolean> {
-    if (rollout.operation !== 'UPDATE') return false;
-    const failures = new Map([
-      ...(await this.#failuresOf(rollout)),
-      ...(await this.#failuresAfterStop(rollout)),
-    ]);
-    for (const record of await this.#confirmed([...failures.keys()])) {
-      const fingerprint = failures.get(record.identity);
-      const planned = parseFingerprint(fingerprint);
-      const hasProfile = planned ? planned.source !== 'helper' : Boolean(record.profile);
-      if (!hasProfile || hasLaterResult(record, rollout)) continue;
-      // Without a fingerprint, a fix looks like any other edit, so only a revert counts.
-      if (!planned && !hasCurrentProfile(record)) return true;
-      if ((await checkProfiles(this.#site, rollout, fingerprint, record)) === 'PLANNED') return true;
-    }
-    return false;
+  async failureOf(rollout: Rollout): Promise<RolloutFailure> {
+    return await this.#failureOf(rollout, await this.#servingFailures());
   }
 
-  /**
-   * Returns the revision to go back to, if an update to the current published revision has failed. It is the latest one
-   * that has not failed on the same nodes, so that a failed fix does not lead back to the fault.
-   */
-  async undoRevision(rollout: Rollout): Promise<string | undefined> {
-    const candidates = this.#site.undoCandidates?.() ?? [];
-    const current = withoutSecrets(this.#site.revision());
-    if (candidates.length === 0 || !isFailedUpdateTo(current, rollout)) return undefined;
-    const nodes = await this.#confirmed([...(await this.#failuresOf(rollout)).keys()]);
-    // If the nodes have worked with this revision, something else has changed, such as a secret.
-    if (nodes.length > 0 && nodes.every((node) => hasWorkedWith(node, current))) return undefined;
-    const rollouts = await this.#site.store.list();
-    for (const revision of candidates)
-      if (!(await this.#hasFailedOn(nodes, revision, rollouts))) return revision;
-    return undefined;
+  async #failureOf(rollout: Rollout, serving: ReadonlySet<string | undefined>): Promise<RolloutFailure> {
+    const servesFailedProfile = serving.has(rollout.id);
+    const undo = servesFailedProfile && !isActive(rollout) ? await this.#site.undoOf(rollout) : undefined;
+    const undoChange = undo?.revision === undefined ? undefined : undo.change;
+    return { servesFailedProfile, undoRevision: undo?.revision, undoChange, undoDeclined: undo?.declined };
+  }
+
+  /** Returns the rollouts whose failed content is still served. */
+  async #servingFailures(): Promise<Set<string | undefined>> {
+    const failed = await this.#site.results.failedUpdates();
+    return new Set(
+      failed.filter(({ servedBy }) => servedBy !== undefined).map(({ failure }) => failure.rollout),
+    );
   }
 
   /** Returns undefined unless the rollout is stopped. */
@@ -114,61 +107,9 @@ export class RolloutAttention {
       return false;
     const remaining = await this.#records(await store.identities(id, sampleOfRemaining(rollout)));
     if (operation !== 'UPDATE' || force) return remaining.some(({ retiredAt }) => retiredAt === undefined);
-    return remaining.some((record) => record.state === 'CONFIRMED' && !hasCurrentProfile(record));
-  }
-
-  async #hasFailedOn(
-    nodes: readonly NodeRecord[],
-    revision: string,
-    rollouts: readonly Rollout[],
-  ): Promise<boolean> {
-    const without = nodes.filter((node) => !hasWorkedWith(node, revision));
-    for (const rollout of rollouts.filter((each) => isFailedUpdateTo(revision, each))) {
-      const failures = await this.#failuresOf(rollout);
-      if (without.some(({ identity }) => failures.has(identity))) return true;
-    }
-    return false;
-  }
-
-  /** Returns a sample of the failed nodes, with their planned fingerprints. */
-  async #failuresOf(rollout: Rollout): Promise<ReadonlyMap<string, string | undefined>> {
-    const { store } = this.#site;
-    if (rollout.counts.FAILED === 0) return new Map();
-    const count = rollout.counts.FAILED;
-    const key = `${rollout.id} ${this.#site.storeId()}`;
-    const cached = this.#failures.get(key);
-    if (cached !== undefined && cached.count >= count) return cached.sampled;
-    const added: string[] = [];
-    let unread = count - (cached?.count ?? 0);
-    for await (const { identity, result, reason } of store.latestResults(rollout)) {
-      if (result !== 'FAILED') continue;
-      if (concernsContent(reason)) added.push(identity);
-      unread -= 1;
-      if (unread === 0) break;
-    }
-    const identities = [...(cached?.identities ?? []), ...added.reverse()];
-    const sampled = new Map<string, string | undefined>();
-    for (const name of sample(identities))
-      sampled.set(name, cached?.sampled.get(name) ?? (await store.fingerprintOf(rollout, name)));
-    this.#failures.set(key, { count, identities, sampled });
-    return sampled;
-  }
-
-  /** A node that a stop has left unfinished has its result only in its record. */
-  async #failuresAfterStop(rollout: Rollout): Promise<Map<string, string | undefined>> {
-    const { store } = this.#site;
-    const failures = new Map<string, string | undefined>();
-    const unfinished = await this.#confirmed(
-      await store.identities(rollout.id, sample(rollout.abandoned ?? [])),
+    return remaining.some(
+      (record) => record.state === 'CONFIRMED' && !record.assessment?.isFrozen && !hasCurrentProfile(record),
     );
-    for (const { identity, update } of unfinished)
-      if (update?.rollout === rollout.id && update.state === 'FAILED' && concernsContent(update.reason))
-        failures.set(identity, await store.fingerprintOf(rollout, identity));
-    return failures;
-  }
-
-  async #confirmed(identities: readonly string[]): Promise<NodeRecord[]> {
-    return (await this.#records(identities)).filter(({ state }) => state === 'CONFIRMED');
   }
 
   async #records(identities: readonly string[]): Promise<readonly NodeRecord[]> {
@@ -177,27 +118,19 @@ export class RolloutAttention {
 }
 
 function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
-  const { id, counts, needsFollowUp, servesFailedProfile, canResume, undoRevision } = rollout;
+  const { id, counts, needsFollowUp, servesFailedProfile, canResume, undoChange, undoDeclined } = rollout;
   const failures = `"slipway rollout show ${id}" lists the failures`;
-  const undo =
-    undoRevision === undefined ? '' : ` with "slipway apply --revision ${shortRevision(undoRevision)}"`;
+  const declined =
+    undoDeclined === undefined ? '' : `The change was not undone automatically: ${undoDeclined}. `;
+  const undo = undoChange === undefined ? '' : ` with "slipway apply --undo ${shortChange(undoChange)}"`;
   if (servesFailedProfile)
-    return `Fix or revert the profile${undo}, or repair the failed nodes and update them. ${failures}`;
+    return `${declined}Fix or revert the profile${undo}, or repair the failed nodes and update them. ${failures}`;
   if (!needsFollowUp) return undefined;
   if (!canResume)
     return `The profiles have changed since rollout ${id}. Run "slipway plan", which shows what is left to do`;
   const resume = `run "slipway rollout resume ${id}" while the site is ready and not paused`;
   if (counts.FAILED > 0) return `${failures}. Fix their cause, then ${resume}`;
   return `To continue, ${resume}`;
-}
-
-function isFailedUpdateTo(revisionId: string, { operation, counts, revision }: Rollout): boolean {
-  return operation === 'UPDATE' && counts.FAILED > 0 && withoutSecrets(revision) === revisionId;
-}
-
-/** Returns true if the node has installed the revision, and has not fallen back to its previous agent. */
-function hasWorkedWith(record: NodeRecord, revisionId: string): boolean {
-  return withoutSecrets(record.revision ?? '') === revisionId && currentFallback(record) === undefined;
 }
 
 function sample<T>(items: readonly T[]): T[] {
@@ -213,25 +146,7 @@ function sampleOfRemaining(rollout: Rollout): number[] {
   return positions;
 }
 
-function concernsContent(reason: string): boolean {
-  return findCause(reason)?.rollout === undefined;
-}
-
 /** Returns false for a helper's node, because an assessment never calls the helper. */
 function hasCurrentProfile({ profile, assessment }: NodeRecord): boolean {
   return Boolean(profile) && (assessment?.condition === 'CURRENT' || assessment?.condition === 'MODIFIED');
-}
-
-/** Returns true if the node has succeeded since, or if another rollout now reports its failure. */
-function hasLaterResult(record: NodeRecord, { id }: Rollout): boolean {
-  const { update } = record;
-  if (
-    update?.state === 'FAILED' &&
-    update.rollout &&
-    concernsContent(update.reason) &&
-    (lastDeliveredRun(record) ?? '') <= update.runId
-  )
-    return update.rollout !== id;
-  // The IDs of runs and rollouts sort by time.
-  return ((update?.state === 'UNCHANGED' ? update.runId : lastDeliveredRun(record)) ?? '') > id;
 }

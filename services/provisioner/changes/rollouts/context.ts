@@ -25,8 +25,8 @@ export interface RolloutSite {
   readonly evaluator: Pick<Evaluator, 'fingerprint'>;
   /** Returns the revision of the profiles, which is empty if there are none. */
   revision(): string;
-  /** Returns the IDs of the published revisions that an undo can go back to, newest first. */
-  undoCandidates?(): readonly string[];
+  /** Indexes an update that has failed or is overdue, whichever member owns the node. Never rejects. */
+  noteFailure?(identity: string, runId: string): Promise<void>;
   /** Returns the event log's ID, which changes if the store is restored. */
   storeId(): string;
   /** The setting `update_catch_up`. */

@@ -1,12 +1,18 @@
 // Checks that a node of an update would still receive its planned content.
 
-import { type Comparison, comparePlans, parseFingerprint, withoutSecret } from '../../model/fingerprint.js';
+import {
+  type Comparison,
+  comparePlans,
+  frozen,
+  parseFingerprint,
+  withoutSecret,
+} from '../../model/fingerprint.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
 import { type Rollout, untouchedPositions } from './rollout.js';
 
 /**
- * Finds out whether an edit of the profiles has changed the node's content.
+ * Finds out whether an edit of the profiles has changed the node's content, or has frozen the node.
  *
  * @returns UNCHECKED if a secret is or was missing here, so that only the node's owner can tell
  * @throws the store's error
@@ -16,13 +22,18 @@ export async function checkProfiles(
   { operation, revision, hasFingerprints }: Rollout,
   fingerprint: string | undefined,
   record: NodeRecord | undefined,
-): Promise<Comparison | 'UNCHECKED'> {
-  if (operation !== 'UPDATE' || revision === site.revision()) return 'PLANNED';
-  if (!hasFingerprints) return 'EDITED';
+): Promise<Comparison | 'UNCHECKED' | 'FROZEN'> {
+  if (operation !== 'UPDATE' && operation !== 'REPROVISION') return 'PLANNED';
   const planned = parseFingerprint(fingerprint);
+  if (operation === 'UPDATE' && revision === site.revision())
+    return planned?.digest === frozen.digest ? 'FROZEN' : 'PLANNED';
+  const isConfirmed = record?.state === 'CONFIRMED';
+  const actual = isConfirmed ? await site.evaluator.fingerprint(record, false) : undefined;
+  if (actual?.digest === frozen.digest) return 'FROZEN';
+  if (operation === 'REPROVISION') return 'PLANNED';
+  if (!hasFingerprints) return 'EDITED';
   // The owner refuses the update of a node that is not confirmed.
-  if (planned && record?.state !== 'CONFIRMED') return 'PLANNED';
-  const actual = record && (await site.evaluator.fingerprint(record, false));
+  if (planned && !isConfirmed) return 'PLANNED';
   if ([planned?.digest, actual?.digest].includes(withoutSecret.digest)) return 'UNCHECKED';
   return comparePlans(planned, actual);
 }

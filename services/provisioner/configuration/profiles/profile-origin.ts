@@ -7,8 +7,6 @@ export interface PublicationStatus {
   readonly publishedBy: string;
   /** True if the store was restored since the revision was published. */
   readonly isRestored: boolean;
-  /** The IDs of the earlier revisions, newest first. Empty if this one is itself an undo. */
-  readonly undoCandidates: readonly string[];
 }
 
 export interface ProfileOrigin {

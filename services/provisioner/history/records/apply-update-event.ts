@@ -77,6 +77,7 @@ export function updated(
       return {
         ...moved('CONFIRMED'),
         ...source(event),
+        ...(!event.renewal && record.updatedBy !== runId && { previousRevision: record.revision }),
         certificates: event.certificates,
         updatedBy: runId,
         ...(!event.renewal && { lastDelivered: runId }),
@@ -183,6 +184,7 @@ function source({ profile, revision }: { readonly profile: string; readonly revi
 export function updatesEnded({ update, renewal }: NodeRecord): Change {
   return {
     updatedBy: undefined,
+    previousRevision: undefined,
     earlierFailure: undefined,
     missedUpdate: undefined,
     forcedBy: undefined,

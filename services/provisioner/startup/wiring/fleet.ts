@@ -1,5 +1,6 @@
 // Builds the fleet and its inputs: the intake, the pause and, in a cluster, the work on partitions.
 
+import { BackoffRetries } from '../../changes/backoff-retries.js';
 import { Fitness } from '../../cluster/fitness.js';
 import { FleetWork } from '../../cluster/fleet-work.js';
 import { Fleet } from '../../fleet/fleet.js';
@@ -30,6 +31,11 @@ export function createFleet(
     if (database.outage === undefined) later().fleet.leaseChanged();
   });
   base.profiles?.onChange(() => later().fleet.profilesChanged());
+  const retries = new BackoffRetries({
+    recordOf: records.get,
+    planner: () => later().planner,
+    revision: () => base.profiles?.current.revision ?? '',
+  });
   return new Fleet({
     workers: config.workers,
     queueLimit: config.queue_limit,
@@ -39,6 +45,7 @@ export function createFleet(
     breaker,
     startRun: createRunner(runner),
     recordOf: records.get,
+    hasNewContent: (identity) => retries.hasNewContent(identity),
     // A lease outlasts the start of an outage, and does not show that events can be written.
     hasLease: () => (later().work?.mayStartRuns ?? true) && database?.outage === undefined,
     isAssigned: (identity) => membership?.isAssigned(partitionOf(identity)) ?? true,

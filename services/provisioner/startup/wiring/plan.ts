@@ -22,7 +22,7 @@ export interface Planners {
 export function createPlanners(
   { config, trust, keyedStore, profiles, records, recordedEvents, planPeers, clock }: Base,
   { nodeKeys }: Network,
-  { deliveries, helper, siteHelper }: Runs,
+  { deliveries, helper, siteHelper, inputs }: Runs,
   nodes: NodeSelector,
   site: SiteWatch,
 ): Planners {
@@ -46,6 +46,7 @@ export function createPlanners(
     profiles,
     helper,
     siteHelper,
+    lastInput: (identity) => inputs.of(identity),
     basis,
     peers: planPeers,
     recordOf: records.get,
@@ -55,7 +56,10 @@ export function createPlanners(
   const plannerFor: Planners['plannerFor'] = (set, candidate) =>
     new Planner({
       ...options,
-      profiles: { status: { revision: set.revision, problem: '' }, awaitReload: async () => {} },
+      profiles: {
+        status: { revision: set.revision, loadedAt: Number.POSITIVE_INFINITY, problem: '' },
+        awaitReload: async () => {},
+      },
       helper: pacer.pace(helper.withSet(set)),
       basis: new BasisSource({ ...basisOptions, profiles: { current: set } }),
       candidate,

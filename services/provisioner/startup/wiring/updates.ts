@@ -1,6 +1,7 @@
 // Builds the updater, the tracking of installations and rollouts, and the delivery of CA statements.
 
 import type { Identity } from '../../../../shared/model/identity.js';
+import { ContentResults } from '../../changes/content-results.js';
 import type { RolloutSite } from '../../changes/rollouts/context.js';
 import { LateFailures } from '../../changes/rollouts/late-failures.js';
 import { PendingUpdates } from '../../changes/rollouts/pending-updates.js';
@@ -20,7 +21,7 @@ import { recheckHelper } from '../../updates/plan/helper-change.js';
 import type { Planner } from '../../updates/plan/planner.js';
 import { CaDistribution } from '../../updates/site-ca/distribution.js';
 import { Updater } from '../../updates/updater.js';
-import type { Base } from './base.js';
+import type { Base, Later } from './base.js';
 import type { Planners } from './plan.js';
 import type { Runs } from './run.js';
 import type { Network } from './transport.js';
@@ -88,25 +89,44 @@ function logIdOf({ recordedEvents }: Base): string {
   return recordedEvents.position().logId;
 }
 
-export function createRolloutSite(
-  base: Base,
-  { dial, tunnels, timeouts }: Network,
-  planner: Planner,
-): RolloutSite & { readonly presence: PresenceProbe } {
-  const { config, records, profiles, clock } = base;
+/** Returns the access to the nodes' records that rollouts and content results share. */
+function recordAccess({
+  records,
+  profiles,
+}: Base): Pick<RolloutSite, 'records' | 'ownRecord' | 'isGone' | 'revision'> {
   return {
-    store: new RolloutStore(base.keyedStore),
     records: (identities) => records.list({ identities }, '', identities.length),
     ownRecord: (identity) => records.get(identity as Identity),
     isGone: (identity) => {
       const record = records.get(identity as Identity);
       return record === undefined ? records.holds(identity as Identity) : record.retiredAt !== undefined;
     },
+    revision: () => profiles?.current.revision ?? '',
+  };
+}
+
+export function createContentResults(base: Base, later: Later): ContentResults {
+  return new ContentResults({
+    ...recordAccess(base),
+    store: base.keyedStore,
+    planner: () => later().planner,
+  });
+}
+
+export function createRolloutSite(
+  base: Base,
+  { dial, tunnels, timeouts }: Network,
+  planner: Planner,
+  results: ContentResults,
+): RolloutSite & { readonly presence: PresenceProbe } {
+  const { config, records, clock } = base;
+  return {
+    ...recordAccess(base),
+    store: new RolloutStore(base.keyedStore),
     noteMissed: (identity, missedUpdate) => records.update(identity as Identity, () => ({ missedUpdate })),
+    noteFailure: (identity, runId) => results.noteUpdate(identity, runId),
     presence: new PresenceProbe({ ...timeouts, dial, tunnels, clock }),
     evaluator: planner.evaluator,
-    revision: () => profiles?.current.revision ?? '',
-    undoCandidates: () => profiles?.status.publication?.undoCandidates ?? [],
     storeId: () => logIdOf(base),
     catchUpMs: config.update_catch_up,
     events: base.events,
@@ -161,7 +181,7 @@ export function createSiteWatch(
   base: Base,
   { refusals, nodeKeys }: Network,
   { breaker }: Runs,
-  pending: PendingUpdates,
+  { pending, results }: { readonly pending: PendingUpdates; readonly results: ContentResults },
   isPaused: () => boolean,
   assessor: () => Assessor,
   onChange: (identity: Identity) => void,
@@ -172,7 +192,7 @@ export function createSiteWatch(
     ownRefusals: () => refusals.own.list({ identity: '', limit: Number.POSITIVE_INFINITY }).refusals,
     assessor,
     onChange,
-    loadRollouts: () => pending.load(),
+    loadRollouts: async () => ({ ...(await pending.load()), failedProfiles: await results.failedProfiles() }),
     isEnrolmentClosed: () => nodeKeys.enrolmentSwitch.isClosed,
     traits: {
       hasProfiles: profiles !== undefined,

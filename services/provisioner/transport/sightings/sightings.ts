@@ -45,6 +45,12 @@ export class Sightings {
     return this.#services.flatMap((service) => service.statuses);
   }
 
+  /** Since when every watch has been connected, in Unix milliseconds. Infinite if one is not. */
+  get watchingSince(): number {
+    const times = this.statuses.map(({ connected, since }) => (connected ? since : Number.POSITIVE_INFINITY));
+    return times.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...times);
+  }
+
   /** A human-readable reason why no watch is connected; undefined if any is. */
   get disconnectedReason(): string | undefined {
     if (this.connected > 0) return undefined;

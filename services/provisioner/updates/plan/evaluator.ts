@@ -1,6 +1,7 @@
 // Evaluates one node's stored input, and compares the reply with its delivery.
 
 import { setImmediate } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { CredentialId, CredentialKind } from '../../../../shared/model/installation.js';
 import type { HelperDryRunner } from '../../configuration/helper/dry-run.js';
@@ -17,6 +18,7 @@ import {
   type Fingerprint,
   failedDryRun,
   fingerprintOf,
+  frozen,
   inputDigest,
   noContent,
   unknownHelperContent,
@@ -36,6 +38,7 @@ import {
   replacedName,
   type UpdateContext,
 } from '../../model/update-changes.js';
+import { deferralOf } from '../../run/decision.js';
 import type { Enrolment } from '../../run/run-context.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { StoredDeliveries } from '../deliveries/deliveries.js';
@@ -127,10 +130,18 @@ export class Evaluator {
    * @throws the store's error
    */
   async fingerprint(record: NodeRecord, mayCallHelper: boolean): Promise<Fingerprint | undefined> {
+    return (await this.content(record, mayCallHelper)).fingerprint;
+  }
+
+  /**
+   * Evaluates a node's content alone, without its credentials and the CAs.
+   *
+   * @throws the store's error
+   */
+  content(record: NodeRecord, mayCallHelper = false): Promise<Verdict> {
     const purpose = mayCallHelper ? 'PLAN' : 'ASSESSMENT';
     const { signal } = new AbortController();
-    const verdict = await this.#plan(record, { purpose, authorities: {}, allowRemoval: true, signal });
-    return verdict.fingerprint;
+    return this.#plan(record, { purpose, authorities: {}, allowRemoval: true, signal });
   }
 
   /**
@@ -168,8 +179,17 @@ export class Evaluator {
     const { fingerprint = noContent, digests, ...verdict } = evaluated;
     const facts = delivery?.factsDigest ?? storedInput.inventory.factsJson;
     const fingerprintWithInput: Fingerprint = { ...fingerprint, input: inputDigest(facts, record.labels) };
-    const supersedes = supersededUpdate(record, storedDeliveries, { ...verdict, fingerprint }, digests);
-    return { ...verdict, fingerprint: fingerprintWithInput, supersedes };
+    const installed = match.installed?.digests;
+    const supersedes = supersededUpdate(
+      record,
+      storedDeliveries,
+      { ...verdict, fingerprint },
+      installed,
+      digests,
+    );
+    const found = { ...verdict, fingerprint: fingerprintWithInput, supersedes };
+    if (evaluation.purpose === 'PLAN') return found;
+    return { ...found, isInstalled: digests !== undefined && isDeepStrictEqual(digests, installed) };
   }
 
   /** Gets the reply to the input, and derives the node's verdict from it. */
@@ -202,6 +222,11 @@ export class Evaluator {
     // A reply with a fixed expiry time begins to fail when that time comes.
     if (reads && isAbsoluteExp(reply.serverClaims?.exp)) reads.isVolatile = true;
     const next = await deliveries.digest(record.identity, reply);
+    const deferral = profile && !reply.refuse ? deferralOf(reply) : undefined;
+    if (deferral !== undefined) {
+      const verdict = { result: 'DEFERRED', reason: 'DEFERRED', message: deferral.message } as const;
+      return { ...verdict, isFrozen: true, profile, ...move, fingerprint: frozen, digests: next.digests };
+    }
     const predicted = incomparable ?? this.#predict({ record, match, input, reply, next }, evaluation);
     // The denied names include the hosts of the members, which come and go.
     if (reads && predicted.reason === 'CERTIFICATE_DENIED') reads.isVolatile = true;

@@ -47,6 +47,7 @@ async function setUp({
     },
   };
   const planner = new Planner({
+    lastInput: () => undefined,
     config: { features, node_keys: 'optional', helper_dry_run: dryRun, upgrades_optional: optional },
     trust: { enrolment: { serverJwtValidityMs: 3_600_000 }, tpms },
     helper: new ProfileHelper({ profiles, helper: siteHelper, labelsOf: () => ({}), clock }),

@@ -9,11 +9,12 @@ import {
 } from '../../configuration/profiles/profile-source.js';
 import type { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { NodeKeysMode } from '../../model/binding.js';
-import type { NodeRecord, RecordOf } from '../../model/node-record.js';
+import { isUpToDate, type NodeRecord, type RecordOf } from '../../model/node-record.js';
 import type { NodeSelection } from '../../model/node-selection.js';
 import type { Completeness, NodeSelector } from '../../selection/selector.js';
 import type { Basis, BasisSource } from './basis.js';
 import { Evaluator, type EvaluatorOptions, type PlanEvaluation } from './evaluator.js';
+import { type FirstConfigurationOptions, planFirstConfiguration, stageOf } from './first-configuration.js';
 import {
   maxPageBytes,
   type PlanFlags,
@@ -23,21 +24,35 @@ import {
   type ShareRequest,
   sizeOf,
 } from './shares.js';
-import { type NodePlan, nodePlanOf, storedVerdict, unknown, type Verdict } from './verdict.js';
+import {
+  briefPlanOf,
+  type NodePlan,
+  nodePlanOf,
+  type PlanContext,
+  storedVerdict,
+  unknown,
+  type Verdict,
+} from './verdict.js';
 
 /** A revision that is not in use. */
 export interface PlannedCandidate {
   readonly id: string;
   /** Returns why the node could no longer be updated, if the revision in use does not have the same effect. */
   whyBroken(record: NodeRecord, verdict: Verdict, evaluation: PlanEvaluation): Promise<string | undefined>;
+  /** Returns those of the verdict's paths that the revision in use would change too. */
+  earlierPaths(
+    record: NodeRecord,
+    verdict: Verdict,
+    evaluation: PlanEvaluation,
+  ): Promise<string[] | undefined>;
 }
 
 interface PlannedProfiles extends Pick<ProfileSource, 'awaitReload'> {
-  readonly status: Pick<ProfilesStatus, 'revision' | 'problem' | 'publication'>;
+  readonly status: Pick<ProfilesStatus, 'revision' | 'loadedAt' | 'problem' | 'publication'>;
 }
 
 /** The settings and dependencies of a {@link Planner}. */
-export interface PlannerOptions extends EvaluatorOptions {
+export interface PlannerOptions extends EvaluatorOptions, Pick<FirstConfigurationOptions, 'lastInput'> {
   readonly config: EvaluatorOptions['config'] & { readonly node_keys: NodeKeysMode };
   readonly nodes: Pick<NodeSelector, 'list' | 'count'>;
   readonly site: Pick<SiteWatch, 'current'>;
@@ -83,7 +98,7 @@ const timeoutFractions = {
   page: 0.8,
 } as const;
 
-/** Predicts what an update would do to each confirmed node of a selection. */
+/** Predicts what an update would do to each confirmed node of a selection, and what a change would do to every node. */
 export class Planner {
   /** Evaluates single nodes with this planner's profiles. */
   readonly evaluator: Evaluator;
@@ -106,7 +121,7 @@ export class Planner {
     const timer = clock.setTimer(request.timeoutMs * timeoutFractions.page, () => pageTimeout.abort());
     try {
       if (request.isFirstPage) await this.#reload(request.timeoutMs);
-      const selection = onlyConfirmed(filter);
+      const selection = request.change ? filter : onlyConfirmed(filter);
       const completeness: Completeness = {};
       // The extra record shows whether another page follows.
       const found = await nodes.list(selection, after, limit + 1, completeness);
@@ -135,7 +150,7 @@ export class Planner {
   }
 
   /**
-   * Plans the requested nodes, up to the first one that this member does not own or that is no longer confirmed.
+   * Plans the requested nodes, up to the first one that this member does not own or that the plan no longer covers.
    *
    * @throws the store's error; the signal's reason if it is aborted
    */
@@ -144,10 +159,25 @@ export class Planner {
     const records: NodeRecord[] = [];
     for (const identity of request.identities) {
       const record = this.#options.recordOf?.(identity);
-      if (record?.state !== 'CONFIRMED') break;
+      if (record === undefined || (record.state !== 'CONFIRMED' && !request.change)) break;
       records.push(record);
     }
     return await this.#planShare(records, request, signal);
+  }
+
+  /**
+   * Compares what a machine that is not confirmed would receive with what its last run delivered.
+   *
+   * @throws the store's error
+   */
+  firstConfiguration(record: NodeRecord): Promise<Verdict> {
+    return planFirstConfiguration(this.#options, record, new AbortController().signal);
+  }
+
+  /** Evaluates a node in any state. @throws the store's error; the signal's reason if it is aborted */
+  evaluate(record: NodeRecord, evaluation: PlanEvaluation): Promise<Verdict> {
+    if (record.state === 'CONFIRMED') return this.evaluator.verdict(record, evaluation);
+    return planFirstConfiguration(this.#options, record, evaluation.signal);
   }
 
   get #revision(): string {
@@ -174,7 +204,7 @@ export class Planner {
    */
   async #planShare(
     records: readonly NodeRecord[],
-    { timeoutMs, allowRemoval, force, reuseAssessments }: Omit<ShareRequest, 'identities'>,
+    { timeoutMs, allowRemoval, force, reuseAssessments, change }: Omit<ShareRequest, 'identities'>,
     signal: AbortSignal,
     pageTimeout: AbortSignal = new AbortController().signal,
   ): Promise<Share> {
@@ -204,7 +234,10 @@ export class Planner {
       if (wouldMixRevisions) break;
       revision = this.#revision;
 
-      const plan = nodePlanOf(record, verdict, { ...context, now: clock.now() });
+      const planContext = { ...context, now: clock.now() };
+      const plan = change
+        ? this.#changeEntry(record, verdict, planContext, change)
+        : nodePlanOf(record, verdict, planContext);
       nodes.push(plan);
       bytes += sizeOf(plan);
       if (pageTimeout.aborted) break;
@@ -212,6 +245,30 @@ export class Planner {
       if (clock.monotonic() >= endsAt) break;
     }
     return { nodes, revision };
+  }
+
+  #changeEntry(
+    record: NodeRecord,
+    verdict: Verdict,
+    context: PlanContext,
+    detail: PlanFlags['change'],
+  ): NodePlan {
+    const { state, update, assessment, installation } = record;
+    if (state !== 'CONFIRMED') {
+      const { profiles, candidate } = this.#options;
+      const stage = stageOf(record, verdict, profiles?.status.loadedAt ?? 0, context.now);
+      // The revision in use has already admitted every machine that it can.
+      return briefPlanOf(record, verdict, stage === 'ADMITTED' && !candidate ? 'UNCONFIRMED' : stage);
+    }
+    // A pending update can already hold the content of another revision.
+    const mayChange = update?.state === 'PENDING' && update.revision !== this.#revision;
+    if (verdict.result === 'UNCHANGED' && mayChange)
+      return nodePlanOf(record, { ...verdict, ...unknown('NODE_BUSY') }, context);
+    const isUnaffected =
+      verdict.result === 'UNCHANGED' && verdict.previousProfile === undefined && isUpToDate(assessment);
+    if (detail === 'BRIEF' && isUnaffected && !context.force && !installation?.modifiedCount)
+      return briefPlanOf(record, { result: 'UNCHANGED' }, 'CURRENT');
+    return nodePlanOf(record, verdict, context);
   }
 
   /** Reuses the node's stored assessment if `basis` shows that it is still valid, or else evaluates the node. */
@@ -224,9 +281,11 @@ export class Planner {
       const stored = storedVerdict(record, clock.now());
       if (stored !== undefined) return stored;
     }
-    const verdict = await this.evaluator.verdict(record, evaluation);
-    const brokenBy = await candidate?.whyBroken(record, verdict, evaluation);
-    return brokenBy === undefined ? verdict : { ...verdict, brokenBy };
+    const verdict = await this.evaluate(record, evaluation);
+    const isConfigured = record.state === 'CONFIRMED' || record.state === 'AWAITING_CONFIRMATION';
+    if (candidate === undefined || !isConfigured) return verdict;
+    const brokenBy = await candidate.whyBroken(record, verdict, evaluation);
+    return { ...verdict, brokenBy, earlierPaths: await candidate.earlierPaths(record, verdict, evaluation) };
   }
 }
 

@@ -10,6 +10,8 @@ export interface PlanFlags {
   readonly force?: boolean | undefined;
   /** Lists a current node as unchanged without an evaluation, if its inputs are those of its assessment. */
   readonly reuseAssessments?: boolean | undefined;
+  /** Plans a change: nodes in every state, each with a `stage`. BRIEF does not diagnose the unaffected nodes. */
+  readonly change?: 'BRIEF' | 'FULL' | undefined;
 }
 
 /** Members send each other requests and shares as JSON, so property names are a wire format. */

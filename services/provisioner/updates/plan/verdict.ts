@@ -52,8 +52,14 @@ export type Verdict = Partial<PathChanges> & {
   readonly hiddenFailure?: string | undefined;
   /** The node's failed update, if the site would now deliver other content. */
   readonly supersedes?: RunId | undefined;
+  /** Set if the node's profile defers it. */
+  readonly isFrozen?: true;
+  /** Unless the verdict is for a plan: true if the node has confirmed exactly this content. */
+  readonly isInstalled?: boolean;
   /** For a candidate: the reason with which it breaks the node. */
-  readonly brokenBy?: string;
+  readonly brokenBy?: string | undefined;
+  /** For a candidate: the paths that the revision in use would change too. */
+  readonly earlierPaths?: string[] | undefined;
 };
 
 /** A node's entry in a plan. */
@@ -67,7 +73,21 @@ export type NodePlan = Verdict & {
   readonly advice: string;
   readonly findings: readonly Finding[];
   readonly repeatsFailure: boolean;
+  /** Only in the plan of a change. Undefined for the confirmed nodes that its review lists. */
+  readonly stage?: Stage | undefined;
 };
+
+/**
+ * CURRENT: confirmed, and unaffected by the revision. BOOTING: in a first configuration that may lack the revision.
+ * ADMITTED: kept waiting by the profiles, and no longer by the revision.
+ */
+export type Stage = 'CURRENT' | 'BOOTING' | 'ADMITTED' | 'UNCONFIRMED' | 'RETIRED';
+
+/** Returns the entry of a node that needs no diagnosis. */
+export function briefPlanOf({ identity }: NodeRecord, verdict: Verdict, stage: Stage): NodePlan {
+  const leftOutReason = stage === 'BOOTING' ? undefined : 'UNCHANGED';
+  return { ...verdict, identity, stage, leftOutReason, advice: '', findings: [], repeatsFailure: false };
+}
 
 /** Returns an UNKNOWN verdict with the message for its reason. */
 export function unknown(reason: keyof typeof causes): Verdict {
@@ -82,32 +102,46 @@ export function uncertainVerdict(record: NodeRecord): Verdict | undefined {
 }
 
 /**
- * Returns the ID of the node's failed update if the verdict is for other content.
+ * Returns the ID of the node's failed or unconfirmed update, unless the verdict's content still has all its changes.
  *
+ * @param installed the digests of the node's own content
  * @param digests those of the verdict's content, if there was a reply
  */
 export function supersededUpdate(
   record: NodeRecord,
   stored: readonly Delivery[],
   { result, profile, fingerprint }: Verdict,
+  installed: Delivery['digests'] | undefined,
   digests: Delivery['digests'] | undefined,
 ): RunId | undefined {
   const failure: Pick<RecordedUpdate, 'runId' | 'fingerprint'> | undefined =
-    lastFailedUpdate(record) ?? currentFallback(record);
+    lastFailedUpdate(record) ?? currentFallback(record) ?? sentUpdate(record);
   if (failure === undefined) return undefined;
   // The other views cannot see that a helper was reverted, so only an update ends that finding.
   const isUnchangedByHelper = result === 'UNCHANGED' && profile === undefined;
   if (isUnchangedByHelper) return undefined;
 
   const sent = stored.find((each) => configurationIdOf(each) === failure.runId);
-  if (sent && digests) {
-    const isSameContent = isDeepStrictEqual(sent.digests, digests);
-    return isSameContent ? undefined : failure.runId;
-  }
+  if (sent && digests) return keepsChanges(installed, sent.digests, digests) ? undefined : failure.runId;
   // Without the digests of both sides, compare the fingerprints.
   const planned = parseFingerprint(failure.fingerprint);
   if (planned === undefined || fingerprint === undefined) return undefined;
   return isPlanned(planned, fingerprint) ? undefined : failure.runId;
+}
+
+function sentUpdate({ update }: NodeRecord): RecordedUpdate | undefined {
+  return update?.state === 'SENT' ? update : undefined;
+}
+
+/** Returns true if `next` has every change that `sent` made, so that an edit of another file is not taken for a fix. */
+function keepsChanges(
+  installed: Delivery['digests'] | undefined,
+  sent: Delivery['digests'],
+  next: Delivery['digests'],
+): boolean {
+  const changed = Object.keys({ ...installed, ...sent }).filter((part) => installed?.[part] !== sent[part]);
+  if (installed === undefined || changed.length === 0) return isDeepStrictEqual(sent, next);
+  return changed.every((part) => next[part] === sent[part]);
 }
 
 /** Condenses a verdict for the node's record. */
@@ -145,6 +179,7 @@ function conditionFor({ installation }: NodeRecord, verdict: Verdict, authoritie
     case 'UNKNOWN':
       return { condition: 'UNKNOWN', message, reason };
     default:
+      if (verdict.isFrozen) return { condition: 'UNKNOWN', isBlocked: true, isFrozen: true, message, reason };
       if (reason === 'PROFILE_LOST') return { condition: 'UNKNOWN', isProfileLost: true, message, reason };
       if (reason === 'SECRET_MISSING') return { condition: 'UNKNOWN', isBlocked: true, message, reason };
       // Viewers can read records, but only operators may see a plan's messages.
@@ -178,7 +213,8 @@ export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanC
   const findings = diagnosis.findings.filter(({ code }) => !rules[code].isPlanResult);
   const verdict = { ...compared, ...overridingVerdict(record, compared, findings) };
   const hasFailed = findings.some(({ code }) => failedUpdateCodes.includes(code));
-  const wouldSendSameContent = compared.supersedes === undefined && compared.result !== 'UNCHANGED';
+  const wouldSendSameContent =
+    compared.supersedes === undefined && compared.result !== 'UNCHANGED' && !compared.isFrozen;
   return {
     identity: record.identity,
     ...verdict,
@@ -207,7 +243,12 @@ function overridingVerdict(
   return mayBeReplaced ? unknown('REPLACEMENT_PENDING') : undefined;
 }
 
-function adviceOf({ result, reason, profile }: Verdict, modifiedCount: number, traits?: SiteTraits): Advice {
+function adviceOf(
+  { result, reason, profile, isFrozen }: Verdict,
+  modifiedCount: number,
+  traits?: SiteTraits,
+): Advice {
+  if (isFrozen) return rules.FROZEN.advice;
   if (result !== 'UNCHANGED') return findCause(plannedCause(reason, profile, traits))?.remedy ?? [];
   return modifiedCount > 0 ? rules.FILES_MODIFIED.advice : [];
 }

@@ -1,0 +1,111 @@
+// Implements slipway.provisioner.v1.ChangeService.
+
+import { z } from 'zod';
+import {
+  ChangeOptions,
+  type ChangeServiceServer,
+  ChangeServiceService,
+} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { type ChangeHistory, findChange, type ListedChange } from '../changes/change-history.js';
+import type { Changes } from '../changes/changes.js';
+import { storableText } from '../history/records/storable-text.js';
+import { choices, identityArgument, identityPageToken, parseRequest } from './arguments.js';
+import { callerOf } from './control-status.js';
+import { toWireChange, toWireReview } from './convert-change.js';
+import { planTimeoutMs } from './convert-plan.js';
+import { nodeFilterArgument } from './node-filter-argument.js';
+import { commitArgument, publishingOff, revisionArgument, withRevisionErrors } from './revision-service.js';
+import { paceArguments } from './rollout-service.js';
+import { served } from './rpcs.js';
+
+const maxSkipped = 100_000;
+
+const changeArgument = z.string().max(64, 'is too long: expected the ID of a change');
+
+const optionsSchema = z
+  .object({
+    filter: nodeFilterArgument,
+    from: z.literal('').or(identityArgument),
+    skipped: choices(identityArgument, maxSkipped),
+    ...paceArguments,
+    batchPercent: z.number().min(0).max(100),
+    force: z.boolean(),
+    allowRemoval: z.boolean(),
+    allowBreaking: z.boolean(),
+    undoOnFailure: z.boolean(),
+    undo: changeArgument,
+  })
+  .refine(({ undo, undoOnFailure }) => undo === '' || !undoOnFailure, {
+    path: ['undoOnFailure'],
+    error: 'cannot be set for an undo',
+  })
+  .transform(({ filter, from, skipped, wait, allowBreaking, undo, ...options }) => ({
+    scope: { filter, from, skipped: new Set<string>(skipped) },
+    options: { ...options, waitMs: wait },
+    allowBreaking,
+    undo,
+  }));
+
+const draftSchema = z.object({
+  revision: revisionArgument,
+  options: z.preprocess((options) => options ?? ChangeOptions.create(), optionsSchema),
+});
+const planSchema = draftSchema.extend({ pageToken: identityPageToken('PlanChange'), full: z.boolean() });
+const applySchema = draftSchema.extend({
+  id: z.guid('is not a UUID').toLowerCase(),
+  base: z.string(),
+  commit: commitArgument,
+  isUndo: z.boolean(),
+});
+const idSchema = z.object({ id: changeArgument });
+
+/** @param changes undefined if the site reads its profiles from files */
+export function changeService(changes: Changes | undefined, log: Logger): ServedService {
+  const handler = <Args, Response>(
+    schema: z.ZodType<Args>,
+    handle: (site: Changes, args: Args, context: CallContext) => Promise<Response>,
+  ) =>
+    unary(log, async (request: unknown, context) => {
+      if (changes === undefined) throw publishingOff();
+      const args = parseRequest(schema, request);
+      return await withRevisionErrors(() => handle(changes, args, context), context.signal);
+    });
+  const implementation: ChangeServiceServer = {
+    proposeUndo: handler(z.object({ change: changeArgument }), async (site, request, { signal }) => {
+      const { proposal, change, withdrawal, target } = await site.proposeUndo(request.change, signal);
+      const withdrawn = withdrawal.changes.map((each) => toWireChange(each));
+      return { proposal, change: toWireChange(change), withdrawn, commit: target.commit };
+    }),
+    planChange: (call, callback) =>
+      handler(planSchema, async (site, { revision, options, pageToken, full }, { signal }) => {
+        const page = { after: pageToken, isFull: full, timeoutMs: planTimeoutMs(call) };
+        return toWireReview(await site.review({ revision, ...options }, page, signal));
+      })(call, callback),
+    applyChange: handler(applySchema, async (site, { options, ...request }, context) => {
+      const by = storableText(callerOf(context), 255);
+      return { change: toWireChange(await site.apply({ ...request, ...options, by }, context.signal)) };
+    }),
+    getChange: handler(idSchema, async (site, { id }) => {
+      const history = await site.history();
+      return { change: await withUndo(site, history, findChange(history, id)) };
+    }),
+    listChanges: handler(z.unknown(), async (site) => {
+      const history = await site.history();
+      const listed = [];
+      for (const change of history.changes) listed.push(await withUndo(site, history, change));
+      return { changes: listed };
+    }),
+    stopChange: handler(idSchema, async (site, { id }, context) => ({
+      change: toWireChange(await site.stop(id, callerOf(context))),
+    })),
+  };
+  return served(ChangeServiceService, implementation);
+}
+
+async function withUndo(site: Changes, history: ChangeHistory, change: ListedChange) {
+  const mayNeedUndo = change.result === 'FAILED' && change.undoneBy === undefined;
+  return toWireChange(change, mayNeedUndo ? await site.advisedRevision(history, change) : undefined);
+}

@@ -1,0 +1,60 @@
+// Converts changes and the pages of their reviews to their wire form.
+
+import type { Change, PlanChangeResponse } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import type { ListedChange } from '../changes/change-history.js';
+import type { ChangePage } from '../changes/change-plan.js';
+import { toWireNodePlan, toWirePlan } from './convert-plan.js';
+
+export function toWireChange(change: ListedChange, undoRevision = ''): Change {
+  const { id, revision, previousRevision, commit, stop, files, paths, undo, leftOut } = change;
+  return {
+    id,
+    revision,
+    previousRevision,
+    published: change.publication !== 'NONE',
+    startedBy: change.by,
+    startedAt: new Date(change.startedAt),
+    commit,
+    result: ChangeResult[change.result],
+    active: change.phase !== 'ENDED',
+    rollout: change.rollout ?? '',
+    stopReason: stop?.reason ?? '',
+    stopMessage: stop?.message ?? '',
+    outOfScope: change.outOfScope ?? 0,
+    leftOut,
+    files: files.first,
+    fileCount: files.count,
+    paths: paths?.first ?? [],
+    pathCount: paths?.count ?? 0,
+    undoOnFailure: change.options?.undoOnFailure ?? false,
+    undoDeclined: change.undoDeclined ?? '',
+    undoes: undo?.of ?? '',
+    automatic: undo?.isAutomatic ?? false,
+    undoneBy: change.undoneBy ?? '',
+    undoRevision,
+  };
+}
+
+export function toWireReview({
+  selected,
+  outOfScope,
+  leftOut,
+  matching,
+  ...page
+}: ChangePage): PlanChangeResponse {
+  const { nodes } = page;
+  const listed = nodes.filter(({ stage }) => stage === undefined);
+  return {
+    plan: toWirePlan(page, {}, listed),
+    omitted: nodes.filter(({ stage }) => stage === 'CURRENT').length,
+    broken: nodes.flatMap(({ identity, brokenBy: reason }) =>
+      reason === undefined ? [] : { identity, reason },
+    ),
+    outOfScope: [...outOfScope],
+    admitted: nodes.filter(({ stage }) => stage === 'ADMITTED').map(toWireNodePlan),
+    booting: selected.filter(({ stage }) => stage === 'BOOTING').map(({ identity }) => identity),
+    leftOut,
+    matching,
+  };
+}

@@ -1,0 +1,65 @@
+// Decides whether a failed change is undone without an operator.
+
+import { findCause } from '../../../shared/model/causes.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
+import type { Change } from './change.js';
+import type { ChangeHistory } from './change-history.js';
+import type { FailedNode } from './content-results.js';
+import type { ChangeContext } from './context.js';
+import { changeIdOf, type Publication } from './revisions/revision-store.js';
+import type { Rollout } from './rollouts/rollout.js';
+import { failureStop } from './rollouts/transitions.js';
+import type { UndoFinder } from './undo.js';
+
+export type UndoDecision = { readonly target: Publication } | { readonly declined: string };
+
+const failureStops: readonly string[] = ['FIRST_NODE_FAILED', 'MAX_FAILURES'];
+
+/** Returns true if failures have ended the rollout, or would have if any node were left, and no operator has intervened. */
+export function hasEndedInFailure(rollout: Rollout): boolean {
+  const stop = rollout.state === 'FINISHED' ? failureStop(rollout) : rollout.stop;
+  return failureStops.includes(stop?.reason ?? '') && rollout.resumedBy === '';
+}
+
+/** Call it once the change's rollout has ended in failure. @throws the store's error */
+export async function decideUndo(
+  context: Pick<ChangeContext, 'publisher' | 'isPaused' | 'watchingSince'>,
+  finder: Pick<UndoFinder, 'failedWith' | 'find'>,
+  history: ChangeHistory,
+  change: Change,
+): Promise<UndoDecision> {
+  const [current, replaced] = history.publications;
+  if (change.publication !== 'NEW' || change.previousRevision === '')
+    return { declined: 'it replaced no revision' };
+  if (current === undefined || changeIdOf(current) !== change.id || replaced === undefined)
+    return { declined: 'another revision has been published since' };
+  if (context.isPaused()) return { declined: 'the site is paused' };
+  const failed = await finder.failedWith(change.revision);
+  if (!failed.some((node) => provesFailure(node, context.watchingSince())))
+    return { declined: 'no node has shown that the content is at fault, so the cause may be an outage' };
+  const earlier = `the replaced revision ${shortRevision(replaced.id)}`;
+  const [failedEarlier] = await finder.failedWith(replaced.id);
+  if (failedEarlier !== undefined)
+    return { declined: `${earlier} has failed on ${failedEarlier.record.identity}` };
+  const candidate = await context.publisher.open(replaced);
+  if (candidate === undefined) return { declined: `${earlier} does not load` };
+  const isUndoTarget = async () => {
+    const found = await finder.find(history, change);
+    return 'target' in found && found.target.id === replaced.id;
+  };
+  for (const { record, failure } of failed) {
+    const { isInstalled } = await candidate.planner.evaluator.content(record);
+    // A node whose agent has fallen back keeps the new files, so only the search of a manual undo can tell.
+    const hasWorked = failure.failureCause === 'AGENT_FELL_BACK' ? await isUndoTarget() : isInstalled;
+    if (!hasWorked)
+      return { declined: `${earlier} has not worked on ${record.identity} with today's secrets and facts` };
+  }
+  return { target: replaced };
+}
+
+/** A node also rolls back if it cannot reach discovery, which proves nothing unless discovery was up. */
+function provesFailure({ failure }: FailedNode, watchingSince: number): boolean {
+  const { reason, failureCause, requestedAt = 0 } = failure;
+  if (failureCause === 'CUT_OFF' && watchingSince > requestedAt) return false;
+  return findCause(reason)?.provesFailure === true;
+}

@@ -1,0 +1,149 @@
+// Lists the nodes on which content has failed. Each node's record holds its result, and the keyed store only indexes the
+// names, so that no view scans the fleet.
+
+import { LRUCache } from 'lru-cache';
+import { z } from 'zod';
+import { type ContentFailure, contentFailureOf } from '../model/content-failure.js';
+import type { EventSink, ProvisioningEvent } from '../model/event.js';
+import type { NodeRecord } from '../model/node-record.js';
+import type { KeyedEntry, KeyedStore } from '../store/keyed-store.js';
+import type { Planner } from '../updates/plan/planner.js';
+import type { RolloutSite } from './rollouts/context.js';
+
+export interface ContentResultsOptions
+  extends Pick<RolloutSite, 'records' | 'ownRecord' | 'isGone' | 'revision'> {
+  readonly store: KeyedStore;
+  readonly planner: () => Pick<Planner, 'evaluator' | 'firstConfiguration'>;
+}
+
+export interface FailedNode {
+  readonly record: NodeRecord;
+  readonly failure: ContentFailure;
+  /** The node's profile, if that still has the failed content. */
+  readonly servedBy: string | undefined;
+}
+
+/** The keys are `update/NAME` and `first/NAME`, for a failed update and a failed first configuration. */
+const space = 'failed-content';
+export const failedContentSchema = z.object({ runId: z.string() });
+
+/** New machines can fail without limit, and a few suffice to warn of their profile. */
+const maxRead = { update: Number.POSITIVE_INFINITY, first: 100 };
+const pageSize = 100;
+const failureEvents: readonly string[] = ['UPDATE_FINISHED', 'UPDATE_FAILED', 'ACTIVATION_FAILED'];
+
+export class ContentResults implements EventSink {
+  readonly #options: ContentResultsOptions;
+  /** The run IDs that could not be stored yet, by key. */
+  readonly #unwritten = new Map<string, string>();
+  readonly #served = new LRUCache<string, Pick<FailedNode, 'servedBy'>>({ max: 10_000 });
+
+  constructor(options: ContentResultsOptions) {
+    this.#options = options;
+  }
+
+  /** Must receive each event after the records. */
+  publish(event: ProvisioningEvent): void {
+    if (!failureEvents.includes(event.type) || !('identity' in event)) return;
+    const record = this.#options.ownRecord(event.identity);
+    if (record !== undefined) void this.adopt([record]);
+  }
+
+  /** Indexes the failures in the records, which an older release or a crash may have left out. Never rejects. */
+  async adopt(records: readonly NodeRecord[]): Promise<void> {
+    for (const record of records) {
+      const failure = contentFailureOf(record);
+      if (failure !== undefined) await this.#write(keyOf(record), failure.runId);
+    }
+  }
+
+  /** See {@link RolloutSite.noteFailure}. */
+  noteUpdate(identity: string, runId: string): Promise<void> {
+    return this.#write(`update/${identity}`, runId);
+  }
+
+  /** Returns the nodes whose update has failed. @throws the store's error */
+  failedUpdates(): Promise<FailedNode[]> {
+    return this.#read('update');
+  }
+
+  /** Returns up to two failed nodes for each profile that still has their content. @throws the store's error */
+  async failedProfiles(): Promise<Map<string, string[]>> {
+    const profiles = new Map<string, string[]>();
+    for (const { record, servedBy } of [...(await this.#read('update')), ...(await this.#read('first'))])
+      if (servedBy !== undefined)
+        profiles.set(servedBy, [...(profiles.get(servedBy) ?? []), record.identity].slice(0, 2));
+    return profiles;
+  }
+
+  async #read(kind: keyof typeof maxRead): Promise<FailedNode[]> {
+    for (const [key, runId] of [...this.#unwritten]) await this.#write(key, runId);
+    const prefix = `${kind}/`;
+    const failed: FailedNode[] = [];
+    for (let after = prefix; failed.length < maxRead[kind]; ) {
+      const page = await this.#options.store.list(space, after, pageSize);
+      const entries = page.filter(({ key }) => key.startsWith(prefix));
+      if (entries.length > 0) failed.push(...(await this.#resolve(entries, prefix)));
+      if (entries.length < pageSize) break;
+      after = entries.at(-1)?.key ?? '';
+    }
+    return failed;
+  }
+
+  async #resolve(entries: readonly KeyedEntry[], prefix: string): Promise<FailedNode[]> {
+    const { store, records, ownRecord, isGone } = this.#options;
+    const names = entries.map(({ key }) => key.slice(prefix.length));
+    const others = names.filter((name) => ownRecord(name) === undefined);
+    const stored = others.length === 0 ? [] : await records(others);
+    const failed: FailedNode[] = [];
+    for (const { key, value, version } of entries) {
+      const identity = key.slice(prefix.length);
+      const own = ownRecord(identity);
+      const record = own ?? stored.find((each) => each.identity === identity);
+      const noted = failedContentSchema.safeParse(value).data?.runId;
+      const failure = record && keyOf(record) === key ? contentFailureOf(record, noted) : undefined;
+      if (record && failure) failed.push({ record, failure, ...(await this.#servedBy(record, failure)) });
+      // Only the owner's record cannot lag behind the entry. The next read repeats a failed deletion.
+      else if (own !== undefined || isGone(identity)) await store.delete(space, key, version).catch(() => {});
+    }
+    return failed;
+  }
+
+  async #servedBy(record: NodeRecord, { runId }: ContentFailure): Promise<Pick<FailedNode, 'servedBy'>> {
+    const key = [record.identity, runId, record.updatedAt, this.#options.revision()].join(' ');
+    const found = this.#served.get(key) ?? { servedBy: await this.#evaluate(record) };
+    this.#served.set(key, found);
+    return found;
+  }
+
+  async #evaluate(record: NodeRecord): Promise<string | undefined> {
+    const planner = this.#options.planner();
+    if (record.state !== 'CONFIRMED') {
+      const { result, profile } = await planner.firstConfiguration(record);
+      return result === 'UNCHANGED' ? profile : undefined;
+    }
+    const { profile, supersedes, isInstalled, isFrozen } = await planner.evaluator.content(record);
+    // Without a plan or a delivery, a fix looks like any other edit, so only a revert counts.
+    const isReverted = isInstalled && !record.update?.fingerprint && record.agentFallback === undefined;
+    return supersedes !== undefined || isReverted || isFrozen ? undefined : profile || undefined;
+  }
+
+  /** Always writes a new version, so that a deletion that was decided earlier fails. */
+  async #write(key: string, runId: string): Promise<void> {
+    const { store } = this.#options;
+    this.#unwritten.delete(key);
+    try {
+      for (;;) {
+        const ifVersion = (await store.get(space, key))?.version ?? null;
+        if ((await store.put(space, key, { runId }, { ifVersion })).status === 'OK') return;
+      }
+    } catch {
+      // The store logs its own outages.
+      this.#unwritten.set(key, runId);
+    }
+  }
+}
+
+function keyOf({ state, identity }: NodeRecord): string {
+  return `${state === 'CONFIRMED' ? 'update' : 'first'}/${identity}`;
+}

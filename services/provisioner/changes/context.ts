@@ -1,0 +1,29 @@
+// Defines the dependencies of changes.
+
+import type { ProfileSet } from '../configuration/profiles/profile-set.js';
+import type { NodeSelector } from '../selection/selector.js';
+import type { Planner } from '../updates/plan/planner.js';
+import type { ChangeStore } from './change-store.js';
+import type { ContentResults } from './content-results.js';
+import type { Publisher } from './revisions/publisher.js';
+import type { RevisionStore } from './revisions/revision-store.js';
+import type { RolloutContext, RolloutSite } from './rollouts/context.js';
+import type { Rollouts } from './rollouts/rollouts.js';
+
+export interface ChangeContext extends Pick<RolloutContext, 'membership' | 'signal' | 'log'> {
+  readonly store: ChangeStore;
+  readonly revisions: Pick<RevisionStore, 'history' | 'read'>;
+  readonly publisher: Publisher;
+  readonly rollouts: Pick<Rollouts, 'start' | 'stop'>;
+  readonly rolloutSite: RolloutSite;
+  readonly results: Pick<ContentResults, 'failedUpdates'>;
+  /** Plans with the revision in use. */
+  readonly planner: Planner;
+  readonly profiles: { readonly current: ProfileSet };
+  readonly nodes: Pick<NodeSelector, 'list' | 'beginSnapshot'>;
+  /** Resolves when the events so far are durable. */
+  flushEvents(): Promise<void>;
+  isPaused(): boolean;
+  /** Returns since when this process has watched every discovery instance, in Unix milliseconds. Infinite if one is down. */
+  watchingSince(): number;
+}

@@ -1,0 +1,156 @@
+// Finds the revision to which the undo of a change goes back, and what that withdraws.
+
+import { LRUCache } from 'lru-cache';
+import { shortChange } from '../../../shared/model/change-id.js';
+import { shortRevision, withoutSecrets } from '../../../shared/model/profiles-revision.js';
+import { currentFallback } from '../model/agent-upgrade.js';
+import { workingRevision } from '../model/content-failure.js';
+import { type Fingerprint, withoutSecret } from '../model/fingerprint.js';
+import type { NodeRecord } from '../model/node-record.js';
+import type { StoredScope } from './change.js';
+import type { ChangeHistory, ListedChange } from './change-history.js';
+import type { FailedNode } from './content-results.js';
+import type { ChangeContext } from './context.js';
+import { changeIdOf, type Publication } from './revisions/revision-store.js';
+
+export type UndoTarget = { readonly target: Publication } | { readonly whyNone: string };
+
+type Undoable = Pick<ListedChange, 'id' | 'revision' | 'publication' | 'startedAt'>;
+
+export interface Withdrawal {
+  /** Newest first. */
+  readonly changes: readonly ListedChange[];
+  readonly revisions: NonNullable<StoredScope['withdrawn']>;
+}
+
+/** By node: the fingerprint of the content that has worked on it. */
+type WorkingContent = ReadonlyMap<string, Fingerprint | undefined>;
+
+/** Methods reject with the store's error. */
+export class UndoFinder {
+  readonly #context: Pick<ChangeContext, 'publisher' | 'results' | 'rolloutSite'>;
+  /** A search loads revisions, and views repeat it at every poll. */
+  readonly #searches = new LRUCache<string, Promise<UndoTarget>>({ max: 50 });
+
+  constructor(context: Pick<ChangeContext, 'publisher' | 'results' | 'rolloutSite'>) {
+    this.#context = context;
+  }
+
+  /** Returns the nodes whose last update has failed with the revision. */
+  async failedWith(revision: string): Promise<FailedNode[]> {
+    const failed = await this.#context.results.failedUpdates();
+    return failed.filter(({ failure }) => withoutSecrets(failure.revision) === revision);
+  }
+
+  /** Returns the latest revision before the change that has worked on its failed nodes, or that has not failed if it has none. */
+  async find(history: ChangeHistory, change: Undoable): Promise<UndoTarget> {
+    const failed = await this.failedWith(change.revision);
+    const earlier = publicationsBefore(history, change);
+    if (failed.length === 0) {
+      if (change.publication !== 'NEW') return { whyNone: 'it published no new revision' };
+      const target = earlier.find((each) => !hasFailed(history, each));
+      return target ? { target } : { whyNone: 'every earlier revision has failed, or none is stored' };
+    }
+    const runs = failed.map(({ failure }) => failure.runId);
+    const key = JSON.stringify([history.version, this.#context.rolloutSite.revision(), change.id, runs]);
+    const records = failed.map(({ record }) => record);
+    const search = this.#searches.get(key) ?? this.#search(history, change, earlier, records);
+    this.#searches.set(key, search);
+    search.catch(() => this.#searches.delete(key));
+    return await search;
+  }
+
+  async #search(
+    history: ChangeHistory,
+    change: Undoable,
+    earlier: readonly Publication[],
+    nodes: readonly NodeRecord[],
+  ): Promise<UndoTarget> {
+    const working = await this.#workingContent(history, nodes);
+    const own = history.publications.find(({ id }) => id === change.revision);
+    if (own && (await this.#workedOn(own, nodes, working)).length === nodes.length)
+      return {
+        whyNone: `revision ${shortRevision(own.id)} has worked on the failed nodes before, so the cause is a secret, the nodes' facts or the nodes themselves`,
+      };
+    // The nodes can be on different revisions, and only the last one that has worked on each is known.
+    const covered = new Set<NodeRecord>();
+    for (const target of earlier) {
+      const worked = await this.#workedOn(target, nodes, working);
+      for (const record of worked) covered.add(record);
+      if (worked.length === nodes.length) return { target };
+      if (worked.length > 0 && covered.size === nodes.length && !hasFailed(history, target))
+        return { target };
+    }
+    return { whyNone: 'no earlier revision in the history has worked on the failed nodes' };
+  }
+
+  /** Renders each node's working revision with today's secrets and facts, as the revisions to compare will be. */
+  async #workingContent(
+    { publications }: ChangeHistory,
+    nodes: readonly NodeRecord[],
+  ): Promise<WorkingContent> {
+    const content = new Map<string, Fingerprint | undefined>();
+    for (const revision of new Set(nodes.map(workingRevision))) {
+      const publication = publications.find(({ id }) => id === revision);
+      const candidate = publication && (await this.#context.publisher.open(publication));
+      for (const record of nodes.filter((each) => workingRevision(each) === revision))
+        content.set(record.identity, await candidate?.planner.evaluator.fingerprint(record, false));
+    }
+    return content;
+  }
+
+  /** Returns the nodes to which the revision gives content that has worked on them. */
+  async #workedOn(
+    publication: Publication,
+    nodes: readonly NodeRecord[],
+    working: WorkingContent,
+  ): Promise<NodeRecord[]> {
+    const candidate = await this.#context.publisher.open(publication);
+    if (candidate === undefined) return [];
+    const worked: NodeRecord[] = [];
+    for (const record of nodes) {
+      const { fingerprint, isInstalled } = await candidate.planner.evaluator.content(record);
+      const isRunning = isInstalled && currentFallback(record) === undefined;
+      const isWorkingRevision = workingRevision(record) === publication.id;
+      if (isRunning || isWorkingRevision || isSameContent(fingerprint, working.get(record.identity)))
+        worked.push(record);
+    }
+    return worked;
+  }
+}
+
+/** Returns the changes since the target's publication, and their revisions. */
+export function withdrawalTo({ publications, changes }: ChangeHistory, target: Publication): Withdrawal {
+  const later = publications.filter(({ id, sequence }) => sequence > target.sequence && id !== target.id);
+  const revisions: Record<string, number> = {};
+  // A node that has kept a revision since an earlier publication did not receive it from the withdrawn one.
+  for (const { id, at } of later)
+    revisions[id] = publications.some((each) => each.id === id && each.sequence < target.sequence) ? at : 0;
+  const ids = later.map(changeIdOf);
+  return { changes: changes.filter(({ id }) => ids.includes(id)), revisions };
+}
+
+/** Returns the message for a change that cannot be undone. */
+export function noUndoMessage({ id }: ListedChange, why: string): string {
+  return `cannot undo change ${shortChange(id)}: ${why}. To choose a revision yourself, see "slipway profiles history"`;
+}
+
+/** Returns the publications of other revisions before the change, newest first. */
+function publicationsBefore({ publications }: ChangeHistory, change: Undoable): Publication[] {
+  const own =
+    publications.find((each) => changeIdOf(each) === change.id) ??
+    publications.find(({ id, at }) => id === change.revision && at <= change.startedAt);
+  return publications.filter(({ id, sequence }) => sequence < (own?.sequence ?? 0) && id !== change.revision);
+}
+
+function hasFailed({ changes }: ChangeHistory, publication: Publication): boolean {
+  const change = changes.find(({ id }) => id === changeIdOf(publication));
+  return change?.result === 'FAILED' || change?.undoneBy !== undefined;
+}
+
+/** Two revisions that cannot be rendered are not known to be the same. */
+function isSameContent(one: Fingerprint | undefined, other: Fingerprint | undefined): boolean {
+  if (one === undefined || other === undefined) return false;
+  if (one.source === 'helper' || other.source === 'helper') return one.source === other.source;
+  return one.digest === other.digest && !['', withoutSecret.digest].includes(one.digest);
+}
