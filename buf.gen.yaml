@@ -38,6 +38,7 @@ plugins:
       - slipway.provisioner.v1.ProvisioningEventService
       - slipway.provisioner.v1.WebhookService
       - slipway.provisioner.v1.RolloutService
+      - slipway.provisioner.v1.ChangeService
       - slipway.discovery.v1.RefusalService
     opt:
       - onlyTypes=true

@@ -2,6 +2,7 @@
 
 import type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discovery/v1/refusals.js';
 import type * as authorities from '../shared/gen/readable/slipway/provisioner/v1/authorities.js';
+import type * as changes from '../shared/gen/readable/slipway/provisioner/v1/changes.js';
 import type * as events from '../shared/gen/readable/slipway/provisioner/v1/events.js';
 import type * as fleet from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 import type * as identity from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
@@ -46,7 +47,10 @@ export interface ConnectOptions {
   readonly tlsCa?: string | undefined;
   /** Connects without TLS. `SLIPWAY_TLS_MODE=insecure`. */
   readonly insecure?: boolean | undefined;
-  /** The deadline of each call. Default: 10 s, or 90 s for calls that wait for a node, a run, the helper or a webhook. */
+  /**
+   * The deadline of each call. Default: 10 s, 90 s for calls that wait for a node, a run, the helper or a webhook, and
+   * 5 min for those that review or apply a change.
+   */
   readonly timeoutMs?: number | undefined;
   /** Default: `process.env`. Pass `{}` to ignore variables and contexts. */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
@@ -113,6 +117,35 @@ export interface NodeCallOptions {
 /** The fields and defaults are those of StartRolloutRequest. `wait` is in milliseconds. */
 export type RolloutOptions = Filter<Omit<rollouts.StartRolloutRequest, 'operation' | 'identities'>>;
 
+/** The content of the profiles file and of each file that it names, by the path relative to it. Text is sent as UTF-8. */
+export type ProfileFiles = Readonly<Record<string, string | Uint8Array>>;
+
+/** The fields and defaults are those of the message ChangeOptions. `wait` is in milliseconds. */
+export interface ApplyOptions extends Filter<Omit<changes.ChangeOptions, 'filter' | 'undo'>> {
+  readonly filter?: NodeFilter | undefined;
+  /** Default: `profiles.yaml`. */
+  readonly profilesFile?: string | undefined;
+  /** The git commit of the files in hex, followed by `-dirty` if they differ from it. */
+  readonly commit?: string | undefined;
+  /** The `proposal.base` of a review. The call then fails with REVISION_CHANGED if anyone has published since. */
+  readonly base?: string | undefined;
+}
+
+export type UndoOptions = Omit<ApplyOptions, 'profilesFile' | 'commit' | 'undoOnFailure'>;
+
+/** One page of a review. Its numbers cover only this page. */
+export interface ChangeReview extends changes.PlanChangeResponse {
+  /** The same on every page. */
+  readonly proposal: revisions.ProposeRevisionResponse;
+  /** Set for an undo. It lists the withdrawn changes. */
+  readonly undo?: changes.ProposeUndoResponse;
+}
+
+interface ReviewOptions {
+  /** Also lists the nodes that stay unchanged. */
+  readonly full?: boolean | undefined;
+}
+
 /**
  * A connection to a site's provisioner. Methods fail with SlipwayError, or with SettingsError if a TLS file or the
  * position file cannot be used. Lists fetch their pages as they are consumed.
@@ -175,6 +208,15 @@ export interface Client {
   rollout(id: string, offset?: number): Promise<rollouts.GetRolloutResponse>;
   /** Returns up to 1,000 of the nodes that a rollout has not reached, from the offset. */
   untouchedNodes(id: string, offset?: number): Promise<rollouts.ListUntouchedNodesResponse>;
+  /** Lists the changes of a site that publishes its profiles, newest first. */
+  changes(): Promise<changes.ListChangesResponse>;
+  /** Returns a change by its ID or its revision's. The first four or more characters suffice. */
+  change(id: string): Promise<changes.Change>;
+  /**
+   * Returns a change once it is no longer `active`, whatever its result. It keeps trying during an outage, and fails
+   * with CANCELLED if the signal is aborted.
+   */
+  waitForChange(id: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<changes.Change>;
 
   /** Stops admitting hosts and starting runs. This method and the following ones need the operator role. */
   pause(message?: string): Promise<provisioner.PauseResponse>;
@@ -205,6 +247,25 @@ export interface Client {
   stopRollout(id: string): Promise<rollouts.StopRolloutResponse>;
   /** Continues a stopped rollout with its untouched nodes. */
   resumeRollout(id: string): Promise<rollouts.ResumeRolloutResponse>;
+  /** Stops a change's rollout, or keeps it from starting. The revision stays current. */
+  stopChange(id: string): Promise<changes.Change>;
+  /** Predicts `apply` with the same arguments, and stores nothing. Requires the admin role. */
+  reviewApply(
+    files: ProfileFiles,
+    options?: ApplyOptions & ReviewOptions,
+  ): AsyncGenerator<ChangeReview, void, undefined>;
+  /**
+   * Publishes the files, and returns once they are current. The provisioner then updates the nodes. A lost reply is
+   * retried, and never applies the change twice. Requires the admin role.
+   */
+  apply(files: ProfileFiles, options?: ApplyOptions): Promise<changes.Change>;
+  /** Predicts `undo` with the same arguments, and stores nothing. Requires the admin role. */
+  reviewUndo(
+    change: string,
+    options?: UndoOptions & ReviewOptions,
+  ): AsyncGenerator<ChangeReview, void, undefined>;
+  /** Goes back to a revision that worked before the change, as `apply` does, and returns the undo, which is a change. */
+  undo(change: string, options?: UndoOptions): Promise<changes.Change>;
   /** Stops tracking a host, so that its next sighting admits it again. */
   release(identity: string): Promise<provisioner.ReleaseHostResponse>;
   /** Binds a name to a node key. The fingerprint is needed unless the name is unbound and one machine claims it. */

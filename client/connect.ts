@@ -41,6 +41,7 @@ import { toDuration } from '../shared/grpc/time.js';
 import type { Client, ConnectOptions } from './api.js';
 import { whenAssessed } from './assessment.js';
 import { certificateAdvice, isServiceUnverified } from './certificate-failure.js';
+import { Changes } from './changes.js';
 import { readableItem, subscribe, wireEventFilter } from './events.js';
 import { ignoredFields, ignoredFilter, ignoredOrder } from './ignored-filter.js';
 import { pageSize, pagesOf } from './pages.js';
@@ -54,7 +55,22 @@ import { tokenRequest } from './token-request.js';
 import { type Method, Transport } from './transport.js';
 import { inOrder, type Start, watchEvents } from './watch.js';
 
-const defaultTimeoutMs = { quick: 10_000, slow: 90_000 };
+const defaultTimeoutMs = { quick: 10_000, slow: 90_000, change: 300_000 };
+
+const undoOptions = [
+  'filter',
+  'from',
+  'skipped',
+  'batchSize',
+  'batchPercent',
+  'maxFailures',
+  'wait',
+  'force',
+  'allowRemoval',
+  'allowBreaking',
+  'base',
+] as const;
+const applyOptions = [...undoOptions, 'undoOnFailure', 'commit', 'profilesFile'] as const;
 
 const optionNames = {
   connect: [
@@ -84,6 +100,11 @@ const optionNames = {
     'allowRemoval',
   ],
   plan: ['allowRemoval', 'force'],
+  apply: applyOptions,
+  undo: undoOptions,
+  reviewApply: [...applyOptions, 'full'],
+  reviewUndo: [...undoOptions, 'full'],
+  waitForChange: ['signal'],
 } as const;
 
 /**
@@ -138,6 +159,8 @@ export function connect(options: ConnectOptions = {}): Client {
     if (problem !== undefined) throw new SlipwayError('UNIMPLEMENTED', problem);
     return response;
   };
+  const longTimeoutMs = options.timeoutMs ?? defaultTimeoutMs.change;
+  const changes = new Changes({ call, nodeFilter, warn, longTimeoutMs, closed: closed.signal });
 
   return {
     async *events(given = {}) {
@@ -313,6 +336,29 @@ export function connect(options: ConnectOptions = {}): Client {
     untouchedNodes: (id, offset = 0) => call(rollouts.listUntouchedNodes, { id, offset }),
     stopRollout: (id) => call(rollouts.stopRollout, { id }),
     resumeRollout: (id) => call(rollouts.resumeRollout, { id }),
+    changes: () => changes.list(),
+    change: (id) => changes.get(id),
+    stopChange: (id) => changes.stop(id),
+    async waitForChange(id, given = {}) {
+      checkOptions('waitForChange', given);
+      return await changes.wait(id, given.signal);
+    },
+    async *reviewApply(files, given = {}) {
+      checkOptions('reviewApply', given);
+      yield* changes.review({ files }, given);
+    },
+    async apply(files, given = {}) {
+      checkOptions('apply', given);
+      return await changes.apply({ files }, given);
+    },
+    async *reviewUndo(undo, given = {}) {
+      checkOptions('reviewUndo', given);
+      yield* changes.review({ undo }, given);
+    },
+    async undo(undo, given = {}) {
+      checkOptions('undo', given);
+      return await changes.apply({ undo }, given);
+    },
     release: (identity) => call(provisioner.releaseHost, { identity }, slow),
     testHelper(given) {
       const input =

@@ -2,6 +2,7 @@
 
 export type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discovery/v1/refusals.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/authorities.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/changes.js';
 export type {
   BindingChange,
   EventType,
@@ -16,10 +17,13 @@ export type * from '../shared/gen/readable/slipway/provisioner/v1/operators.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/problems.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
+export type { ChangeResult } from '../shared/gen/readable/slipway/provisioner/v1/revisions.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/rollouts.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/tokens.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
 export type {
+  ApplyOptions,
+  ChangeReview,
   Client,
   ConnectOptions,
   EventFilter,
@@ -31,10 +35,12 @@ export type {
   NodeCallOptions,
   NodeFilter,
   NodeListOptions,
+  ProfileFiles,
   RolloutOptions,
   SlipwayEvent,
   Snapshot,
   TokenOptions,
+  UndoOptions,
 } from './api.js';
 export { connect } from './connect.js';
 export { type Position, type PositionStore, positionFile } from './position.js';
