@@ -21,6 +21,7 @@ export const pageNames = [
   'identities',
   'rollouts',
   'rollout',
+  'change',
   'plan',
   'events',
   'services',
@@ -326,6 +327,35 @@ export interface RolloutRow {
   readonly percent: number;
 }
 
+export interface ChangeRow {
+  readonly id: string;
+  /** Also says whether it is an undo. */
+  readonly title: string;
+  readonly result: TonedText;
+  readonly isUndone: boolean;
+  readonly started: string;
+  readonly by: string;
+  readonly commit: string;
+  /** A line with its first files, and one with its first paths on nodes. */
+  readonly edits: readonly string[];
+  /** Sentences about its undo, and about why it has no rollout. */
+  readonly notes: readonly string[];
+  /** Empty if it cannot be undone. */
+  readonly undoCommand: string;
+  /** True if it has failed, its content is still served, and an undo would help. */
+  readonly needsUndo: boolean;
+}
+
+export interface ChangeDetails extends ChangeRow {
+  readonly facts: readonly Fact[];
+  /** Lead to its rollout and to the related changes. */
+  readonly links: readonly Link[];
+}
+
+export type RolloutListItem =
+  | { readonly rollout: RolloutRow; readonly change: ChangeRow | null }
+  | { readonly rollout: null; readonly change: ChangeRow };
+
 export interface RolloutResultRow {
   readonly identity: string;
   readonly result: TonedText;
@@ -335,6 +365,8 @@ export interface RolloutResultRow {
 }
 
 export interface RolloutDetails extends RolloutRow {
+  /** Null unless a stored change has started it. */
+  readonly change: ChangeDetails | null;
   /** Precedes the totals: a percentage, or a word if the rollout has failed or stopped. */
   readonly headline: string;
   /** Says why it stopped, and whether new machines still receive a profile that failed. It can be empty. */

@@ -2,6 +2,7 @@
 
 import type { Method } from '../../client/transport.js';
 import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/refusals.js';
+import { ChangeServiceService } from '../../shared/gen/slipway/provisioner/v1/changes.js';
 import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { IdentityServiceService } from '../../shared/gen/slipway/provisioner/v1/identity.js';
@@ -62,6 +63,8 @@ function apiOf(connection: Connection<ProvisionerServiceService>) {
     listRollouts: rpc(RolloutServiceService.listRollouts),
     stopRollout: rpc(RolloutServiceService.stopRollout),
     resumeRollout: rpc(RolloutServiceService.resumeRollout),
+    getChange: rpc(ChangeServiceService.getChange),
+    listChanges: rpc(ChangeServiceService.listChanges),
     testWebhook: rpc(WebhookServiceService.testWebhook, nodeTimeoutMs),
     listRefusals: rpc(RefusalServiceService.listRefusals),
     listWebhooks: rpc(WebhookServiceService.listWebhooks, extraTimeoutMs),

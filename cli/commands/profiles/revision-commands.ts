@@ -17,21 +17,15 @@ import { CommandError, UsageError } from '../../command-error.js';
 import type { Connection } from '../../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { fetchBundle, findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
-import { shortCommit } from '../../presentation/describe/revisions.js';
 import { printJson } from '../../presentation/json/print.js';
-import { table } from '../../presentation/text/table.js';
-import { formatTime } from '../../presentation/text/time.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
+import { historyLines } from './history-lines.js';
 
 interface Options extends ConnectionOptions {
   readonly revision?: string;
   readonly json?: true;
 }
-
-const columns = ['REVISION', 'PUBLISHED', 'BY', 'COMMIT', 'STATE'].map(
-  (title) => ({ title, noTruncate: true }) as const,
-);
 
 export function addRevisionCommands(profiles: Command, terminal: Terminal): void {
   const history = profiles
@@ -69,17 +63,7 @@ async function listHistory(
     );
   if (response.revisions.length === 0)
     return terminal.err('no revision has been published; run "slipway apply"\n');
-  const view = viewOf(terminal);
-  const rows = response.revisions.map(({ id, publishedAt, publishedBy, commit }, index) =>
-    [
-      shortRevision(id),
-      formatTime(publishedAt, view),
-      publishedBy,
-      shortCommit(commit),
-      index === 0 ? 'current' : '',
-    ].map((cell) => printable(cell)),
-  );
-  terminal.out(`${table(columns, rows, view).join('\n')}\n`);
+  terminal.out(`${historyLines(response.revisions, viewOf(terminal)).join('\n')}\n`);
 }
 
 async function exportFiles(

@@ -3,6 +3,7 @@
 import { type Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { undoChangeCommand } from './changes.js';
 
 const shownNames = 3;
 
@@ -12,12 +13,15 @@ export const failedProfile = {
 } as const;
 
 /** Returns the advice for a rollout whose failed profile is still served. */
-export function failedProfileAdvice({ undoRevision }: Rollout): string {
-  const undo =
-    undoRevision === undefined
-      ? ''
-      : ` To revert it, run "slipway apply --revision ${printable(shortRevision(undoRevision))}".`;
-  return failedProfile.text + undo;
+export function failedProfileAdvice(rollout: Rollout): string {
+  const command = revertCommand(rollout);
+  return command === undefined ? failedProfile.text : `${failedProfile.text} To revert it, run "${command}".`;
+}
+
+/** An older provisioner names only the revision to go back to. */
+function revertCommand({ undoChange, undoRevision }: Rollout): string | undefined {
+  if (undoChange) return undoChangeCommand(undoChange);
+  return undoRevision && `slipway apply --revision ${printable(shortRevision(undoRevision))}`;
 }
 
 /** An older provisioner does not decide this, so all of its stopped rollouts count. */

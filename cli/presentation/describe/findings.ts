@@ -9,7 +9,7 @@ import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/flee
 import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { enumName } from '../text/enum-name.js';
-import { printableLines, summariseLines } from '../text/multiline.js';
+import { joinLines, printableLines, summariseLines } from '../text/multiline.js';
 import { sentence } from '../text/sentence.js';
 import { colourise, type Style, type StyledText } from '../text/style.js';
 import { formatClock } from '../text/time.js';
@@ -53,9 +53,19 @@ export function severityStyle(severity: string): Style | undefined {
   return severity === 'WARNING' ? 'busy' : 'bad';
 }
 
+export function isFreeze({ code }: Pick<Finding, 'code'>): boolean {
+  return code === 'FROZEN';
+}
+
+/** Continues a sentence after the node's name. A freeze means little without the profile's reason, so it has that too. */
+export function causeOf(finding: Finding): string {
+  const { cause, details } = finding;
+  return printable(cause) + (isFreeze(finding) && details !== '' ? `: ${joinLines(details)}` : '');
+}
+
 /** Continues a sentence after a diagnosed node's name, with its most urgent finding or the source of its configuration. */
 export function summaryOf({ findings: [first], profile, revision = '', lastRunAt }: NodeRecord): string {
-  if (first !== undefined) return printable(first.cause);
+  if (first !== undefined) return causeOf(first);
   if (profile) return printable(`has the profile ${profile}, revision ${shortRevision(revision)}`);
   // A record that was rebuilt from the node's report does not name its profile.
   return lastRunAt === undefined ? 'reports that it is configured' : 'was configured by the helper';

@@ -12,7 +12,7 @@ import { displayAddress } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { reasonsNote, retired } from '../describe/failures.js';
-import { codesOf, healthCounts, healthOf, healthStyles } from '../describe/findings.js';
+import { causeOf, codesOf, healthCounts, healthOf, healthStyles, isFreeze } from '../describe/findings.js';
 import { describeFaults, styledCondition } from '../describe/installation.js';
 import { describeReason } from '../describe/reasons.js';
 import { enumName } from '../text/enum-name.js';
@@ -179,7 +179,7 @@ function cellsOf(record: NodeRecord, view: View): Record<string, StyledText> {
     ADDRESS: printable(displayAddress(record.address)),
     VERSION: printable(record.version),
     MESSAGE: { text: messages.filter(Boolean).join('; '), style: 'quiet' },
-    SUMMARY: [printable(record.findings[0]?.cause ?? ''), returned].filter(Boolean).join('; '),
+    SUMMARY: [record.findings[0] && causeOf(record.findings[0]), returned].filter(Boolean).join('; '),
   };
 }
 
@@ -190,9 +190,11 @@ function findingsCell(record: NodeRecord, view: View): string {
   return `${codes[0]} +${codes.length - 1}`;
 }
 
-/** Returns the first line of the record's message, or else of its first problem. */
+/** Returns the first line of the record's message, or else of its first problem or its freeze. */
 function shortMessage({ message, findings }: NodeRecord): string {
   const problem = findings.find(({ severity }) => severity !== 'INFO');
+  const freeze = findings.find(isFreeze);
+  if (message === '' && problem === undefined && freeze !== undefined) return causeOf(freeze);
   const text = message || problem?.details || (problem?.cause ?? '');
   return printable(text.trim().split('\n', 1)[0] ?? '');
 }

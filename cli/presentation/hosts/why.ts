@@ -3,7 +3,7 @@
 import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type GetHostResponse, WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { adviceLine, healthOf, healthStyles, summaryOf } from '../describe/findings.js';
+import { adviceLine, causeOf, healthOf, healthStyles, isFreeze, summaryOf } from '../describe/findings.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
 import { unexplainedRefusals } from '../fleet/refusals.js';
 import { printableLines } from '../text/multiline.js';
@@ -64,16 +64,17 @@ export function explainNode(response: GetHostResponse, view: View): Explanation 
   const health = record && healthOf(record);
   if (record === undefined || health === undefined) return undefined;
   const shown = record.findings.filter(
-    ({ severity, secondary }, index) => index === 0 || (severity !== 'INFO' && !secondary),
+    (finding, index) =>
+      index === 0 || isFreeze(finding) || (finding.severity !== 'INFO' && !finding.secondary),
   );
   const [first, ...others] = shown;
   return {
     verdict: { text: `${printable(record.identity)} is ${health}.`, style: healthStyles[health] ?? 'title' },
     summary: sentence(`It ${summaryOf(record)}`),
-    details: printableLines(first?.details ?? ''),
+    details: first === undefined || isFreeze(first) ? [] : printableLines(first.details),
     nextSteps: [adviceLine(first?.advice ?? ''), nextAttempt(response, view)].filter(Boolean),
     otherProblems: [
-      ...others.map(({ cause }) => sentence(`Also, it ${printable(cause)}`)),
+      ...others.map((finding) => sentence(`Also, it ${causeOf(finding)}`)),
       ...unexplainedRefusals(response, shown, view),
     ],
   };

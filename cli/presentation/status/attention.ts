@@ -15,8 +15,9 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { counted, joinSentences } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
 import { examples, failedProfile, needsOperator } from '../describe/attention.js';
+import { isFreeze } from '../describe/findings.js';
 import { isDeliberateStop, rolloutTitle, stopCause, totalsOf } from '../describe/rollouts.js';
-import { printableLines } from '../text/multiline.js';
+import { joinLines, printableLines } from '../text/multiline.js';
 import { sentence } from '../text/sentence.js';
 import { formatClock } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -87,6 +88,14 @@ export function gapsOf(lists: Lists): string[] {
 /** Returns, for example, `4 nodes failed an update: a, b, c and 1 more`. */
 export function describeGroup({ count, title, identities }: FindingGroup, suffix = ''): string {
   return `${counted(count, 'node')} ${printable(title + suffix)}: ${examples(identities, count)}`;
+}
+
+/** Describes findings that need no operator. The provisioner sends the reason of only the first frozen node. */
+export function describeNote(group: FindingGroup): string {
+  const { count, identities, first } = group;
+  if (!isFreeze(group) || !first?.details) return describeGroup(group);
+  const node = count > 1 ? printable(`${identities[0]}: `) : '';
+  return `${describeGroup(group)} (${node}${joinLines(first.details)})`;
 }
 
 /** Removes and returns the selected groups. */

@@ -27,7 +27,7 @@ import { colourise, type StyledText } from '../text/style.js';
 import { formatDistance, formatSince, formatTime } from '../text/time.js';
 import type { View } from '../text/view.js';
 import { indented, nonBreakingSpace } from '../text/wrap.js';
-import { attentionOf, describeGroup, gapsOf, type Lists } from './attention.js';
+import { attentionOf, describeGroup, describeNote, gapsOf, type Lists } from './attention.js';
 import { clusterLines } from './cluster.js';
 import {
   breakerLine,
@@ -61,7 +61,7 @@ export function statusLines(
   const nextExpiry = formatTime(health?.nextExpiryAt, view);
   const fields: Field[] = [
     ['nodes', [nodesLine(health), ...gaps.map((gap) => `incomplete: ${gap}`), ...assessmentNotes(health)]],
-    ['notes', notes.map((group) => describeGroup(group))],
+    ['notes', notes.map(describeNote)],
     ['rollouts', (listed(extras.rollouts)?.rollouts ?? []).flatMap(rolloutLines)],
     ['credentials', nextExpiry && `the next expiry of a node's credential is ${nextExpiry}`],
     ['profiles', profilesLines(status.profiles, view).filter((line) => verbose || !isHighlighted(line))],

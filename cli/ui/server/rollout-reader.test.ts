@@ -20,6 +20,7 @@ test('lists an absent node separately, until the rollout runs again and replaces
   });
   const reader = new RolloutReader({
     getRollout: async ({ offset }) => ({ rollout, entries: entries.slice(offset) }),
+    getChange: async () => ({ change: undefined }),
   });
   expect(await reader.read('r1', plainView)).toMatchObject({
     state: { text: 'Finished with absent nodes' },

@@ -7,15 +7,16 @@ import type { View } from '../../presentation/text/view.js';
 import type { RolloutDetails } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { rolloutDetails, type ShownResults } from '../views/rollouts.js';
+import { ifStored, readChange } from './change-queries.js';
 
 const limits = { rollouts: 32, failures: 200, latest: 50 };
 const failedResults: readonly RolloutResult[] = [RolloutResult.FAILED, RolloutResult.UNFINISHED];
 
 export class RolloutReader {
-  readonly #api: Pick<ProvisionerApi, 'getRollout'>;
+  readonly #api: Pick<ProvisionerApi, 'getRollout' | 'getChange'>;
   readonly #read = new LRUCache<string, ShownResults & { readonly offset: number }>({ max: limits.rollouts });
 
-  constructor(api: Pick<ProvisionerApi, 'getRollout'>) {
+  constructor(api: Pick<ProvisionerApi, 'getRollout' | 'getChange'>) {
     this.#api = api;
   }
 
@@ -40,8 +41,9 @@ export class RolloutReader {
         latest: [...shown.latest, ...others].slice(-limits.latest),
       };
       this.#read.set(id, shown);
-      if (entries.length === 0 || shown.offset >= rollout.entries)
-        return rolloutDetails(rollout, shown, view);
+      if (entries.length > 0 && shown.offset < rollout.entries) continue;
+      const change = rollout.change ? await ifStored(readChange(this.#api, rollout.change, view)) : null;
+      return { ...rolloutDetails(rollout, shown, view), change };
     }
   }
 }

@@ -9,9 +9,9 @@ import { listed } from '../../presentation/status/extras.js';
 import type { View } from '../../presentation/text/view.js';
 import type { ExportRequest } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
-import { rolloutRow } from '../views/rollouts.js';
 import { servicesOf } from '../views/services.js';
 import { perform } from './actions.js';
+import { readChange, readRolloutList } from './change-queries.js';
 import { readEvents } from './event-queries.js';
 import { HttpError, parseBody, readJson, requireMethod, sendJson } from './http.js';
 import { streamLive } from './live-stream.js';
@@ -50,10 +50,8 @@ export function createApiRouter(context: ApiContext): ApiRouter {
     ['api/events', (query, view) => readEvents(api, query, view)],
     ['api/plan', (query, view) => plans.read(query, view)],
     ['api/rollout', (query, view) => rollouts.read(query.get('id') ?? '', view)],
-    [
-      'api/rollouts',
-      async (_, view) => (await api.listRollouts({})).rollouts.map((each) => rolloutRow(each, view)),
-    ],
+    ['api/rollouts', (_, view) => readRolloutList(api, view)],
+    ['api/change', (query, view) => readChange(api, query.get('id') ?? '', view)],
     [
       'api/services',
       (_, view) => {

@@ -97,13 +97,11 @@ function findingGroup({ first, identities }: PlanFinding): PlanGroup {
 
 function groupOf(result: TonedText, nodes: readonly NodePlan[]): PlanGroup {
   const [first = NodePlan.create()] = nodes;
-  const { reason, message } = first;
   const edits = editedPaths(first).map((path) => ['edited', printable(path)] as const);
   const paths = [...pathChanges(first), ...edits].map(([change, path]) => ({
     change: { text: capitalise(change), tone: tones[change] ?? 'warning' },
     path,
   }));
-  const cause = `${capitalise(joinLines(message))} (${printable(reason)}).`;
   return {
     result,
     count: nodes.length,
@@ -111,6 +109,12 @@ function groupOf(result: TonedText, nodes: readonly NodePlan[]): PlanGroup {
     profiles: [...new Set(nodes.map(({ profile }) => printable(profile)))].filter(Boolean),
     paths: paths.slice(0, limits.paths),
     morePaths: Math.max(paths.length - limits.paths, 0),
-    messages: (reason === '' ? [] : [cause]).concat(groupAdvice(nodes), editNotes(first), effectNotes(first)),
+    messages: causeLines(first).concat(groupAdvice(nodes), editNotes(first), effectNotes(first)),
   };
+}
+
+function causeLines(node: NodePlan): string[] {
+  const { reason, message } = node;
+  if (sectionOf(node) === 'FROZEN') return [`Reason: ${joinLines(message)}`];
+  return reason === '' ? [] : [`${capitalise(joinLines(message))} (${printable(reason)}).`];
 }

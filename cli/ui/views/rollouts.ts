@@ -69,7 +69,11 @@ export function rolloutRow(rollout: Rollout, view: View): RolloutRow {
   };
 }
 
-export function rolloutDetails(rollout: Rollout, shown: ShownResults, view: View): RolloutDetails {
+export function rolloutDetails(
+  rollout: Rollout,
+  shown: ShownResults,
+  view: View,
+): Omit<RolloutDetails, 'change'> {
   const { id, startedBy, resumedBy, batchSize, maxFailures, revision, absent = 0, catchUpUntil } = rollout;
   const row = rolloutRow(rollout, view);
   return {

@@ -9,6 +9,7 @@ import { Prose } from './components/basics.js';
 import { Header } from './components/header.js';
 import { Icon } from './components/icon.js';
 import { type Connection, useLive } from './live.js';
+import { ChangePage } from './pages/change.js';
 import { EventsPage, isLiveList } from './pages/events.js';
 import { IdentitiesPage } from './pages/identities.js';
 import { NodePage } from './pages/node.js';
@@ -30,6 +31,7 @@ const titles: Record<PageName, string> = {
   identities: 'Identities',
   rollouts: 'Rollouts',
   rollout: 'Rollout',
+  change: 'Change',
   plan: 'Plan',
   events: 'Events',
   services: 'Services',
@@ -108,6 +110,7 @@ export function App(): JSX.Element {
           )}
           {page === 'rollouts' && <RolloutsPage canPlan={onAction !== undefined} />}
           {page === 'rollout' && <RolloutPage key={id} id={id} onAction={onAction} />}
+          {page === 'change' && <ChangePage key={id} id={id} />}
           {page === 'plan' && <PlanPage query={query} overview={overview} onAction={onAction} />}
           {page === 'events' && <EventsPage query={query} live={live} />}
           {page === 'services' && <ServicesPage members={overview?.members ?? []} onAction={onAction} />}

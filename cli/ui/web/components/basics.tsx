@@ -89,7 +89,16 @@ export function Pending({
   );
 }
 
-const codeFacts: ReadonlySet<string> = new Set(['fingerprint', 'revision', 'boot', 'ID']);
+const codeFacts: ReadonlySet<string> = new Set([
+  'fingerprint',
+  'revision',
+  'replaced',
+  'commit',
+  'files',
+  'on nodes',
+  'boot',
+  'ID',
+]);
 
 export function Facts({
   facts,

@@ -18,7 +18,12 @@ const links = [
   ['services', 'Services'],
 ] as const;
 
-const parents: Partial<Record<PageName, PageName>> = { node: 'nodes', rollout: 'rollouts', plan: 'rollouts' };
+const parents: Partial<Record<PageName, PageName>> = {
+  node: 'nodes',
+  rollout: 'rollouts',
+  change: 'rollouts',
+  plan: 'rollouts',
+};
 
 const connectionLabels: Record<Connection['state'], readonly [string, Tone]> = {
   connecting: ['Connecting', 'neutral'],

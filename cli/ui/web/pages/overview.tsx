@@ -39,7 +39,7 @@ export function OverviewPage({ live, theme }: { readonly live: Live; readonly th
       <Fleet overview={overview} />
       {overview.runningRollouts.length > 0 && (
         <Card title="Rollouts in progress">
-          <RolloutList rollouts={overview.runningRollouts} />
+          <RolloutList items={overview.runningRollouts.map((rollout) => ({ rollout, change: null }))} />
         </Card>
       )}
       <div class="columns">

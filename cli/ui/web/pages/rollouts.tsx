@@ -1,16 +1,17 @@
 // The list of rollouts, and the page that follows one.
 
 import type { JSX } from 'preact';
-import type { RolloutDetails, RolloutResultRow, RolloutRow } from '../../protocol.js';
+import type { RolloutDetails, RolloutListItem, RolloutResultRow } from '../../protocol.js';
 import { apiUrl, useResource } from '../api.js';
 import { Badge, Card, Empty, Facts, NodeLink, Pending } from '../components/basics.js';
+import { ChangeCard } from '../components/change.js';
 import { RolloutBar, RolloutList } from '../components/rollout-progress.js';
 import { type OnAction, steerPrompt } from '../prompts.js';
 import { href } from '../route.js';
 import { formatNumber } from '../text.js';
 
 export function RolloutsPage({ canPlan }: { readonly canPlan: boolean }): JSX.Element {
-  const { data, error } = useResource<readonly RolloutRow[]>(apiUrl('rollouts'));
+  const { data, error } = useResource<readonly RolloutListItem[]>(apiUrl('rollouts'));
   return (
     <>
       <div class="title">
@@ -30,7 +31,7 @@ export function RolloutsPage({ canPlan }: { readonly canPlan: boolean }): JSX.El
             A rollout updates, reprovisions or restarts a few nodes at a time, and stops if they fail.
           </Empty>
         )}
-        <RolloutList rollouts={data ?? []} />
+        <RolloutList items={data ?? []} />
       </div>
     </>
   );
@@ -121,9 +122,17 @@ export function RolloutPage({
                 </Card>
               )}
             </div>
-            <Card title="Details">
-              <Facts facts={rollout.facts} />
-            </Card>
+            <div class="stack">
+              {rollout.change && (
+                <ChangeCard
+                  change={rollout.change}
+                  links={rollout.change.links.filter(({ page }) => page !== 'rollout')}
+                />
+              )}
+              <Card title="Details">
+                <Facts facts={rollout.facts} />
+              </Card>
+            </div>
           </div>
         </>
       )}

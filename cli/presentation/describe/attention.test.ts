@@ -1,0 +1,13 @@
+import { expect, test } from 'vitest';
+import { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { failedProfile, failedProfileAdvice } from './attention.js';
+
+const undoRevision = '0123456789abcdef';
+
+test.each([
+  [{ undoRevision, undoChange: 'aaaabbbb-cccc' }, ' To revert it, run "slipway apply --undo aaaabbbb".'],
+  [{ undoRevision }, ' To revert it, run "slipway apply --revision 01234567".'],
+  [{}, ''],
+])('advises the undo that the provisioner offers with %j', (fields, undo) => {
+  expect(failedProfileAdvice(Rollout.create(fields))).toBe(failedProfile.text + undo);
+});

@@ -1,0 +1,27 @@
+// Describes changes and their results, for the commands and the dashboard.
+
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { shortChange } from '../../../shared/model/change-id.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { enumName } from '../text/enum-name.js';
+import type { Style } from '../text/style.js';
+
+const styles: Partial<Record<ChangeResult, Style>> = {
+  [ChangeResult.SUCCEEDED]: 'good',
+  [ChangeResult.FAILED]: 'bad',
+  [ChangeResult.INCOMPLETE]: 'busy',
+};
+
+/** Returns, for example, `no updates`. The text is empty if an older provisioner sends no result. */
+export function styledChangeResult(result: ChangeResult = ChangeResult.UNSPECIFIED): {
+  readonly text: string;
+  readonly style: Style | undefined;
+} {
+  const name = result === ChangeResult.UNSPECIFIED ? '' : enumName(ChangeResult, result);
+  return { text: name.toLowerCase().replaceAll('_', ' '), style: styles[result] };
+}
+
+/** Returns the command that undoes a change. */
+export function undoChangeCommand(id: string): string {
+  return `slipway apply --undo ${printable(shortChange(id))}`;
+}
