@@ -1,0 +1,90 @@
+// Shows a change's review, and applies it if the admin agrees.
+
+import { shortChange } from '../../../shared/model/change-id.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { count } from '../../../shared/text.js';
+import { CommandError } from '../../command-error.js';
+import { confirm } from '../../confirm.js';
+import { textOutput } from '../../rollout/follow.js';
+import { leftOutText, noUpdateText } from '../../rollout/left-out.js';
+import { paceOf, unstartedDocument } from '../../rollout/start.js';
+import { followChange, type Outcome } from './follow-change.js';
+import { Proposal } from './proposal.js';
+import { prepareReview, type Review, warnAboutReview } from './review.js';
+import { reviewText } from './review-text.js';
+import type { Context, Flags } from './runner.js';
+
+/** Shows the review, asks, and follows the change. @param outcomeIfDeclined as for `confirm` */
+export async function askAndApply(
+  review: Review,
+  context: Context,
+  outcomeIfDeclined?: string,
+): Promise<Outcome> {
+  const { flags, terminal } = context;
+  const { proposal, options, selected, booting, broken, leftOut } = review;
+  const { write, view } = textOutput(terminal, (flags.json ?? flags.detach) === true);
+  if (!proposal.publishes && !review.plan.updatesEnabled)
+    throw new CommandError('updates need node_keys, which is off; use slipway reprovision');
+  write(reviewText(review, flags.full === true, view));
+  await warnAboutReview(review, context);
+  const document = { ...unstartedDocument('update', flags, selected), leftOut, published: false };
+  if (broken.length > 0 && !flags.allowBreaking && proposal.undo === undefined) {
+    const message = `nothing was published, because the revision breaks ${count(broken.length, 'configured node')}; correct it, or pass --allow-breaking`;
+    return { document, error: new CommandError(message) };
+  }
+  if (!proposal.publishes && selected.length + booting.length === 0) {
+    terminal.err(leftOutText(leftOut));
+    write(noUpdateText(leftOut));
+    return { document };
+  }
+  const action = describeAction(review, flags);
+  if (flags.dryRun) {
+    write(`Dry run: the command would ${action}.\n`);
+    return { document };
+  }
+  if (flags.yes) return await followChange(review, options, context);
+  await confirm(action, terminal, outcomeIfDeclined);
+  // If a secret appears after the review, the plans of its nodes still need approval.
+  const skipped = review.withoutSecret;
+  const outcome = await followChange(
+    review,
+    { ...options, skipped: [...options.skipped, ...skipped] },
+    context,
+  );
+  return { ...outcome, skipped: skipped.length > 0 };
+}
+
+/** Reviews and asks again if a node whose secret was missing can now be updated. */
+export async function askAboutSkipped(first: Review, outcome: Outcome, context: Context): Promise<Outcome> {
+  // The provisioner proposes an undo only once, and an ordinary change would not keep to the undo's nodes.
+  if (first.proposal.undo !== undefined) return outcome;
+  const proposal = await Proposal.open(context.provisioner.call, first.proposal.candidate);
+  if (proposal.publishes) return outcome;
+  const options = { ...first.options, skipped: [...first.selected, ...first.booting], undoOnFailure: false };
+  const review = await prepareReview(proposal, options, first.status, context);
+  const waiting = new Set(first.withoutSecret);
+  if (!review.selected.some((identity) => waiting.has(identity))) return outcome;
+
+  context.terminal.err(
+    'Some nodes that the plan left out can be updated, because their secret is now available.\n',
+  );
+  const { results = [], published, id } = outcome.document;
+  const left = id === undefined ? 'no node was updated' : 'these nodes were not updated';
+  const { document, error } = await askAndApply(review, context, `the revision is current, but ${left}`);
+  const allResults = document.results && [...results, ...document.results];
+  return { document: { ...document, ...(allResults && { results: allResults }), published }, error };
+}
+
+/** Names the site, because the current context may not be the intended one. */
+function describeAction({ proposal, selected, booting, status }: Review, flags: Flags): string {
+  const nodes = selected.length + booting.length;
+  const update = `update ${count(nodes, 'node')}`;
+  const site = `at site ${printable(status.site)}`;
+  if (!proposal.publishes) return `${update} ${site}${paceOf(flags, nodes)}`;
+  const publish =
+    proposal.undo === undefined
+      ? `publish revision ${shortRevision(proposal.response.id)}`
+      : `undo change ${shortChange(proposal.undo.change.id)}`;
+  return `${publish} ${site}${nodes > 0 ? ` and ${update}${paceOf(flags, nodes)}` : ''}`;
+}
