@@ -120,7 +120,7 @@ export class CatchUp {
     const isUnknown = planned?.digest === '' || planned?.digest === failedDryRun.digest;
     const actual = await evaluator.fingerprint(record, planned?.source === 'helper' && !isUnknown);
     if (actual?.digest === frozen.digest) return 'FROZEN';
-    if (isNewMachine(rollout, fingerprint))
+    if (isNewMachine(rollout, fingerprint, record))
       return actual?.digest === withoutSecret.digest ? 'WAIT' : 'UPDATE';
     if (isUnknown || !actual?.digest) return 'PLAN_CHANGED';
     if (actual.digest === failedDryRun.digest || actual.digest === withoutSecret.digest) return 'WAIT';

@@ -75,3 +75,11 @@ test('skips such a machine at once in a rollout without a change', async () => {
   site.change('a', { state: 'RUNNING' });
   expect((await site.end(await site.member().start('UPDATE'))).results.a).toBe('SKIPPED PROVISIONING');
 });
+
+test('gives no later revision to a configured node that has no fingerprint', async () => {
+  const site = new RolloutSite('ab');
+  const id = await site.member().start('UPDATE', { change: 'c1', fingerprints: ['', ''] });
+  await site.clock.advance(1_000);
+  site.revision = 'r2';
+  expect(await site.end(id)).toMatchObject({ order: '+a-a', results: { b: 'FAILED PLAN_CHANGED' } });
+});

@@ -22,7 +22,20 @@ export function awaitsFirstConfiguration(
   return state === 'CONFIRMED' && checkIn === undefined && now - (confirmed?.at ?? 0) < firstCheckInMs;
 }
 
-/** Returns true if the node has no planned content. Like any new machine, it receives the current revision. */
-export function isNewMachine({ change, hasFingerprints }: Rollout, fingerprint: string | undefined): boolean {
+/** Returns true if a change has selected the node without knowing its content. */
+export function isUnplanned({ change, hasFingerprints }: Rollout, fingerprint: string | undefined): boolean {
   return change !== undefined && hasFingerprints === true && fingerprint === '';
+}
+
+/**
+ * Returns true if the node is unplanned because it was not configured yet. Like any new machine, it receives the
+ * current revision, even if that is later than the rollout's.
+ */
+export function isNewMachine(
+  rollout: Rollout,
+  fingerprint: string | undefined,
+  record: NodeRecord | undefined,
+): boolean {
+  const wasConfigured = record?.state === 'CONFIRMED' && (record.confirmed?.at ?? 0) < rollout.startedAt;
+  return isUnplanned(rollout, fingerprint) && !wasConfigured;
 }

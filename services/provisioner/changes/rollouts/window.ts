@@ -6,7 +6,7 @@ import { downloadSilenceMs, isProving } from '../../model/agent-upgrade.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { Refusal, RolloutContext } from './context.js';
 import { classifyRefusal, type Ending, endingOf } from './endings.js';
-import { isNewMachine } from './new-machines.js';
+import { isNewMachine, isUnplanned } from './new-machines.js';
 import { baselineOf, downloadReportedAt, failed, frozenResult, operations, skipped } from './operations.js';
 import { checkProfiles } from './planned.js';
 import { type Claim, holdsClaim, type NodeResult, profilesChanged, type Rollout } from './rollout.js';
@@ -223,7 +223,7 @@ export class Window {
     if (this.#rollout.operation !== 'UPDATE') return { kind: 'RESULT', result };
     const ending = endingOf(result);
     // Without a fingerprint, the owner refuses any other revision, so the next request names the new one.
-    const isOvertaken = result.reason === profilesChanged.reason && isNewMachine(this.#rollout, fingerprint);
+    const isOvertaken = result.reason === profilesChanged.reason && isUnplanned(this.#rollout, fingerprint);
     return isOvertaken ? { ...ending, retryDelaysMs: revisionRetriesMs } : ending;
   }
 
@@ -278,7 +278,7 @@ export class Window {
     const checked = context.revision();
     const compared = await checkProfiles(context, rollout, fingerprint, record);
     if (compared === 'FROZEN') return this.#end(task, { kind: 'RESULT', result: frozenResult });
-    const content = isNewMachine(rollout, fingerprint) ? 'PLANNED' : compared;
+    const content = isNewMachine(rollout, fingerprint, record) ? 'PLANNED' : compared;
     if (content === 'UNCERTAIN') return this.#end(task, uncertain);
     if (content === 'EDITED') return this.#end(task, { kind: 'UNTOUCHED', stop: profilesChanged });
     const revision = content === 'UNCHECKED' ? rollout.revision : checked;

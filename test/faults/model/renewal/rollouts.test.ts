@@ -46,8 +46,10 @@ async function open({
   const record = (identity: string) => operator().provisioner.records.get(node(identity).identity);
   /** One character for each node: + if it has the edit. */
   const updated = () => monitors.map(({ disk }) => (disk.read(paths.motd) === 'motd 0' ? '-' : '+')).join('');
+  // Each node of this site has a profile of its own, which would make every node a first node.
+  const profiles = site.identities.map(() => 'shared');
   const start = (over: Partial<RolloutRequest> = {}) =>
-    complete(scene, operator().updateAll({ batchSize: 2, ...over }));
+    complete(scene, operator().updateAll({ batchSize: 2, profiles, ...over }));
   /** Waits for the end of the newest rollout. */
   const end = async () => {
     const { store } = operator().provisioner.rolloutSite;
@@ -350,6 +352,30 @@ describe('deadlines and cancellation', () => {
       failed: 1,
       untouched: 2,
     });
+  });
+
+  test("the first node of a later profile stops a rollout that has only the records' profiles", async () => {
+    const { site, workload, roll } = await open();
+    await site.edit({ names: [] });
+    workload(n2).hookFails = true;
+    expect(await roll({ profiles: [], batchSize: 1, maxFailures: 5 })).toMatchObject({
+      end: 'FIRST_NODE_FAILED',
+      updated: '+---',
+    });
+  });
+
+  test('a node that is frozen after the plan is skipped, and so is a direct update of it', async () => {
+    const { site, start, end, update } = await open();
+    await start({ batchSize: 1 });
+    site.overrides[n3] = { defer: 'audit' };
+    await site.edit({});
+    expect(await end()).toMatchObject({
+      end: 'FINISHED',
+      updated: '++-+',
+      failed: 0,
+      reasons: { [n3]: 'FROZEN' },
+    });
+    expect(await update(n3)).toMatchObject({ state: 'FAILED', reason: 'FROZEN' });
   });
 
   test('a pause leaves the queued nodes untouched', async () => {
