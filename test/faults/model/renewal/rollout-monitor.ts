@@ -91,7 +91,10 @@ export class RolloutMonitor {
     );
     const absent = new Set([...(before?.absent ?? []), ...nowAbsent]);
     this.#stored.set(id, { rollout, absent });
-    if (stop?.reason === 'MAX_FAILURES') this.#reached.add('a rollout stops at its limit on failures');
+    // Each simulated node has its own profile, so a failure after a success is often that of a first node.
+    const isLaterFirstNode = stop?.reason === 'FIRST_NODE_FAILED' && rollout.counts.SUCCEEDED > 0;
+    if (stop?.reason === 'MAX_FAILURES' || (isLaterFirstNode && rollout.failures >= rollout.maxFailures))
+      this.#reached.add('a rollout stops at its limit on failures');
     if (state === 'RUNNING' && stop && open.length > 0)
       this.#reached.add('a stopping rollout waits for a node that has begun');
     const hasNewDriver = before?.rollout.state === 'RUNNING' && before.rollout.driver !== driver;
