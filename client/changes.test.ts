@@ -31,6 +31,7 @@ function scripted(script: Readonly<Record<string, readonly object[]>>) {
   const changes = new Changes({
     call: call as ChangeCalls['call'],
     nodeFilter: (filter) => NodeFilter.create(filter),
+    assessed: () => call({ path: 'GetFleetHealth' }, {}),
     warn: (message) => warnings.push(message),
     longTimeoutMs: 1,
     closed: new AbortController().signal,
@@ -62,6 +63,13 @@ test("undoes a change by its full ID, with the earlier revision's commit", async
   expect(requests.ApplyChange).toMatchObject([
     { revision: 'r0', commit: 'cd', options: { undo: 'c0-full' } },
   ]);
+});
+
+test('waits for the assessment only before it selects by health or finding', async () => {
+  const stalled = refusal('UNAVAILABLE', 'ASSESSMENT_STALLED');
+  const { changes } = scripted({ GetFleetHealth: [stalled], ApplyChange: [{ change }] });
+  await expect(changes.apply(files, { filter: { findings: ['OUTDATED'] } })).rejects.toBe(stalled);
+  expect(await changes.apply(files, { filter: { match: 'web-*' } })).toBe(change);
 });
 
 test('repeats the same request after a lost reply or a lost candidate', async () => {

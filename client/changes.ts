@@ -25,6 +25,8 @@ export interface ChangeCalls {
     timeoutMs?: number,
   ): Promise<Readable>;
   nodeFilter(filter: object | undefined): NodeFilter;
+  /** Resolves once the provisioner has assessed every node. */
+  assessed(): Promise<unknown>;
   warn(message: string): void;
   /** The deadline of the calls that carry the files or plan the fleet. */
   readonly longTimeoutMs: number;
@@ -69,7 +71,7 @@ export class Changes {
     source: Source,
     given: ApplyOptions & { readonly full?: boolean | undefined },
   ): AsyncGenerator<ChangeReview, void, undefined> {
-    const options = this.#wireOptions(given);
+    const options = await this.#prepare(given);
     const candidate = await this.#propose(source, given);
     const request = {
       revision: candidate.proposal.id,
@@ -87,7 +89,7 @@ export class Changes {
 
   /** Every attempt has the same ID and the same base, so none can apply twice or overwrite a newer publication. */
   async apply(source: Source, given: ApplyOptions): Promise<readable.Change> {
-    const options = this.#wireOptions(given);
+    const options = await this.#prepare(given);
     const { proposal, undo } = await this.#propose(source, given);
     const request = {
       id: randomUUID(),
@@ -168,13 +170,16 @@ export class Changes {
     return { proposal: undo.proposal, undo };
   }
 
-  #wireOptions({ filter, wait, skipped = [], ...options }: ApplyOptions): ChangeOptions {
+  /** Converts the options, and waits until their filter would select all of its nodes. */
+  async #prepare({ filter: given, wait, skipped = [], ...options }: ApplyOptions): Promise<ChangeOptions> {
     if (!Array.isArray(skipped)) throw new SettingsError('skipped must be a list of identities');
     if (wait !== undefined && !(Number.isFinite(wait) && wait >= 0))
       throw new SettingsError('wait must be a number of 0 or more');
+    const filter = this.#calls.nodeFilter(given);
+    if (filter.health.length + filter.findings.length > 0) await this.#calls.assessed();
     return {
       ...ChangeOptions.create({ ...options, skipped } as object),
-      filter: this.#calls.nodeFilter(filter),
+      filter,
       wait: wait === undefined ? undefined : toDuration(wait),
     };
   }

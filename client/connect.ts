@@ -39,7 +39,7 @@ import { describeCallFailure } from '../shared/grpc/client/describe-failure.js';
 import { RpcError, statusName } from '../shared/grpc/errors.js';
 import { toDuration } from '../shared/grpc/time.js';
 import type { Client, ConnectOptions } from './api.js';
-import { whenAssessed } from './assessment.js';
+import { type AssessmentWait, whenAssessed } from './assessment.js';
 import { certificateAdvice, isServiceUnverified } from './certificate-failure.js';
 import { Changes } from './changes.js';
 import { readableItem, subscribe, wireEventFilter } from './events.js';
@@ -145,22 +145,24 @@ export function connect(options: ConnectOptions = {}): Client {
     readableResponse<Readable>(method.path, await wireCall(method, request, timeoutMs));
   const nodeFilter = (filter: object = {}) =>
     wireFilter(filter, NodeFilter.create(), { states: NodeState, health: NodeHealth });
+  const assessment: AssessmentWait = {
+    poll: () => wireCall(fleet.getFleetHealth, { filter: undefined }),
+    toError: (message) => new SlipwayError('UNAVAILABLE', message, { reason: 'ASSESSMENT_STALLED' }),
+    clock: systemClock,
+  };
   const filtered = async <Readable extends Pick<ListNodeRecordsResponse, 'appliedFilters'>>(
     filter: NodeFilter,
     fetch: () => Promise<Readable>,
     check = ignoredFilter,
   ) => {
-    const response = await whenAssessed(fetch, {
-      poll: () => wireCall(fleet.getFleetHealth, { filter: undefined }),
-      toError: (message) => new SlipwayError('UNAVAILABLE', message, { reason: 'ASSESSMENT_STALLED' }),
-      clock: systemClock,
-    });
+    const response = await whenAssessed(fetch, assessment);
     const problem = check(filter, response);
     if (problem !== undefined) throw new SlipwayError('UNIMPLEMENTED', problem);
     return response;
   };
   const longTimeoutMs = options.timeoutMs ?? defaultTimeoutMs.change;
-  const changes = new Changes({ call, nodeFilter, warn, longTimeoutMs, closed: closed.signal });
+  const assessed = () => whenAssessed(assessment.poll, assessment);
+  const changes = new Changes({ call, nodeFilter, assessed, warn, longTimeoutMs, closed: closed.signal });
 
   return {
     async *events(given = {}) {
