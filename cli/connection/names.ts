@@ -16,6 +16,14 @@ export async function suggestName(api: Lister, identity: string): Promise<string
   return (await suggestMatching(api, `${name}.*`)) || (await suggestMatching(api, `${name}?*`));
 }
 
+/** Returns true if the text is a node's name or its first label. Returns false if the calls fail. */
+export async function isNodeName(api: Lister, text: string): Promise<boolean> {
+  if (!/^[\w.-]+$/.test(text)) return false;
+  const name = text.toLowerCase();
+  const found = await Promise.all([name, `${name}.*`].map((match) => firstRecords(api, { match })));
+  return found.some((records) => records?.length);
+}
+
 /**
  * Returns warnings about the filter's effect.
  *

@@ -2,11 +2,16 @@
 
 import type { Command } from 'commander';
 import {
+  FleetServiceService,
+  type ListNodeRecordsRequest,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
   PauseResponse,
   type PauseStatus,
   ResumeResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { withProvisioner } from '../../connection/connect.js';
+import { isNodeName } from '../../connection/names.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { printJson } from '../../presentation/json/print.js';
 import { pauseLine } from '../../presentation/status/lines.js';
@@ -18,6 +23,8 @@ interface Options extends ConnectionOptions {
   readonly json?: true;
 }
 
+const lookupTimeoutMs = 2000;
+
 export function definePause(command: Command, terminal: Terminal): void {
   command
     .option('--json', 'print JSON')
@@ -26,22 +33,32 @@ export function definePause(command: Command, terminal: Terminal): void {
       '\nRuns that have started configuring their node finish. Other runs return to the front of the queue.\n' +
         'MESSAGE appears in slipway status and slipway why. The pause persists across provisioner restarts.',
     );
-  addConnectionOptions(command, 'provisioner').action(
-    async (message: string | undefined, options: Options) => {
-      const response = await withProvisioner(options, terminal, ({ client, call }) =>
-        call(client.pause, { message: message ?? '' }),
-      );
-      if (options.json === true) {
-        await printJson('slipway.provisioner.v1.PauseResponse', PauseResponse, response, terminal);
-      } else {
-        terminal.out(`paused: ${pauseText(response.pause, terminal)}\n`);
-        if (message !== undefined && message !== response.pause?.message)
-          terminal.err(
-            'already paused, so the message was not changed; resume and pause again to change it\n',
-          );
-      }
-    },
+  addConnectionOptions(command, 'provisioner').action((message: string | undefined, options: Options) =>
+    withProvisioner(options, terminal, async ({ client, call }) => {
+      const response = await call(client.pause, { message: message ?? '' });
+      await printPause(response, message, options, terminal);
+      // The lookup comes last, so that it cannot hold up the pause.
+      const listNodeRecords = (request: ListNodeRecordsRequest) =>
+        call(FleetServiceService.listNodeRecords, request, lookupTimeoutMs);
+      if (await isNodeName({ listNodeRecords }, message ?? ''))
+        terminal.err(
+          `warning: ${message} is a node's name, but a pause stops the whole site.\n` +
+            'To freeze one node, run "slipway resume", and give the node a profile with "defer".\n',
+        );
+    }),
   );
+}
+
+async function printPause(
+  response: PauseResponse,
+  message: string | undefined,
+  { json }: Options,
+  terminal: Terminal,
+): Promise<void> {
+  if (json) return await printJson('slipway.provisioner.v1.PauseResponse', PauseResponse, response, terminal);
+  terminal.out(`paused: ${pauseText(response.pause, terminal)}\n`);
+  if (message !== undefined && message !== response.pause?.message)
+    terminal.err('already paused, so the message was not changed; resume and pause again to change it\n');
 }
 
 export function defineResume(command: Command, terminal: Terminal): void {

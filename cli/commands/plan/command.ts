@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { quoteWord } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
@@ -21,8 +22,10 @@ import { printJson } from '../../presentation/json/print.js';
 import { planLines } from '../../presentation/plan/lines.js';
 import { listed } from '../../presentation/status/extras.js';
 import { withNodeProgress } from '../../presentation/text/progress.js';
+import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
+import { hasLocalEdits, isInCheckout } from './local-edits.js';
 
 interface Options extends ConnectionOptions, FilterOptions {
   readonly full?: true;
@@ -56,21 +59,37 @@ async function showPlan(identity: string | undefined, options: Options, terminal
     }
     if (plan.revisionChanged)
       terminal.err('warning: the profiles changed during the plan, so it mixes revisions; run it again\n');
-    if (options.json) return await printDocument(plan, terminal);
+    const isCheckout = isInCheckout();
+    const status =
+      options.json && !isCheckout
+        ? undefined
+        : listed(await extra(connection.call(ProvisionerServiceService.getStatus, {}, extraTimeoutMs)));
+    const isPublishing = status?.profiles?.publication !== undefined;
+    const isEdited = isPublishing && isCheckout && (await hasLocalEdits(status?.profiles?.revision ?? ''));
+    if (options.json) {
+      if (isEdited) terminal.err(`warning: ${localEditsNote(options)}\n`);
+      return await printDocument(plan, terminal);
+    }
     const flags = options.allowRemoval && plan.updatesEnabled ? ['--allow-removal'] : [];
     const isPartial = identity !== undefined || hasFilter(options);
-    const status = listed(
-      await extra(connection.call(ProvisionerServiceService.getStatus, {}, extraTimeoutMs)),
-    );
     const layout = {
       full: options.full === true,
       selection: selectionOf(identity, options).concat(flags),
       failedElsewhere: isPartial ? await failedElsewhere(api, plan) : [],
       isPaused: status?.pause?.paused,
-      isPublishing: status?.profiles?.publication !== undefined,
+      isPublishing,
     };
     terminal.out(`${planLines(plan, layout, viewOf(terminal)).join('\n')}\n`);
+    if (isEdited) terminal.out(`\n${sentence(capitalise(localEditsNote(options)))}\n`);
   });
+}
+
+function localEditsNote(options: Options): string {
+  const words = connectionWords(options).map((word) =>
+    /^[\w.,:=/@-]+$/.test(word) ? word : quoteWord(word),
+  );
+  const command = ['slipway apply --dry-run', ...words].join(' ');
+  return `the plan leaves out the local edits, which differ from the current revision.\n"${printable(command)}" shows them`;
 }
 
 function printDocument(plan: Plan, terminal: Terminal): Promise<void> {
