@@ -72,7 +72,8 @@ test.each<[string, Partial<Change>, boolean]>([
 });
 
 test('names an automatic undo, and says why one was declined', async () => {
-  expect(await details({ undoes: 'ccccdddd-2', automatic: true })).toMatchObject({
+  expect(await details({ undoes: 'ccccdddd-2', automatic: true, startedBy: 'eve' })).toMatchObject({
+    by: 'the provisioner, for eve',
     title: 'Change aaaabbbb: automatic undo of ccccdddd',
     links: [{ page: 'change', query: { id: 'ccccdddd-2' } }],
   });

@@ -49,7 +49,7 @@ function changeRow(change: Change, view: View): ChangeRow {
     result: { text: capitalise(label.text), tone: result === ChangeResult.RUNNING ? 'active' : label.tone },
     isUndone: change.undoneBy !== '',
     started: ago(change.startedAt, view),
-    by: printable(change.startedBy),
+    by: (change.automatic ? 'the provisioner, for ' : '') + printable(change.startedBy),
     commit: printable(shortCommit(commit)),
     edits: [
       fileCount > 0 ? `Files: ${examples(files, fileCount)}` : '',
