@@ -3,7 +3,7 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -301,3 +301,58 @@ test('killing the command or its member leaves the old revision or the new one, 
     );
   }
 });
+
+test.for(['its second node', 'its publication'])(
+  'a bad change undoes itself although the command and its member are killed at %s',
+  { timeout, tags: 'extended' },
+  async (moment) => {
+    const { site, admin, members, at } = await startCluster();
+    const profile = { name: 'web', match: { identity: '*' }, files: [{ path: 'motd', source: 'motd' }] };
+    admin.write({ 'profiles.yaml': stringify({ profiles: [profile] }), motd: 'first' });
+    const { revision: first } = await admin.apply(...at('a'));
+    // The content works on the first node, so that the undo has a node to update.
+    const activate = `cd $SLIPWAY_CONFIG_DIR; while [ -e ../hold ]; do touch ../held; sleep 0.1; done; [ $SLIPWAY_IDENTITY = n1.test ] || ! grep bad motd`;
+    const boot = async (name: string) => {
+      const hooks = { activate, rollback: 'true', timeout: '10m' };
+      const machine = await (await Machine.prepare(site, name, { hooks })).start();
+      await site.confirmed(name);
+      return machine;
+    };
+    const machines = [await boot('n1.test'), await boot('n2.test'), await boot('n3.test')];
+    const [, second = expect.fail()] = machines;
+    await eventually(
+      'well nodes',
+      async () => (await collect(site.client.nodes({ health: ['WELL'] }))).length === 3,
+    );
+
+    writeFileSync(second.path('hold'), '');
+    admin.write({ motd: 'bad' });
+    const flags = ['--yes', '--undo-on-failure', '--batch', '1', ...at('a')];
+    const command = spawn(process.execPath, [builtFile('cli/main.js'), 'apply', admin.checkout, ...flags], {
+      env: admin.env,
+      stdio: 'ignore',
+    });
+    await eventually(moment, async () =>
+      moment === 'its publication'
+        ? (await site.client.revisions()).revisions.length === 2
+        : existsSync(second.path('held')),
+    );
+    command.kill('SIGKILL');
+    await members.a.end('SIGKILL');
+    rmSync(second.path('hold'));
+
+    const [undo, bad] = await eventually('the end of the undo', async () => {
+      const { changes } = await site.client.changes();
+      return changes.length === 3 && changes.every(({ active }) => !active) && changes;
+    });
+    expect(bad).toMatchObject({ result: 'FAILED', undoneBy: undo?.id });
+    expect(undo).toMatchObject({ result: 'SUCCEEDED', automatic: true, revision: first, undoes: bad?.id });
+    machines.push(await boot('n4.test'));
+    expect(machines.map((each) => readFileSync(each.path('node/motd'), 'utf8'))).toEqual(
+      Array(4).fill('first'),
+    );
+    expect(await site.events('CHANGE_UNDONE')).toHaveLength(1);
+    const published = await site.events('PROFILES_PUBLISHED');
+    expect(new Set(published.map(({ profilesPublished }) => profilesPublished.change)).size).toBe(3);
+  },
+);

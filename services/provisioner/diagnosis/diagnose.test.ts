@@ -397,3 +397,13 @@ it("shows the end of a hook's long output after a failed update", () => {
   const change = updated(record, { ...event, reason: 'ACTIVATION_FAILED', message }, now);
   expect(problems({ ...change })[0]?.details).toMatch(/^activate exited with code 1\n.*\nbad port$/s);
 });
+
+it('advises an update only with a caution if the content has failed on another node', () => {
+  const adviceOf = (failed: string[], profile = 'web') => {
+    const missedUpdate = { rollout: runIdAt(hours(-1)), at: hours(-1), force: false };
+    const record = { profile, missedUpdate, assessment: { condition: 'OUTDATED', message: '' } } as const;
+    return problems(record, { failedProfiles: new Map([['web', failed]]) })[0]?.advice;
+  };
+  expect(adviceOf(['n2'])).toMatch(/^The new content .* failed on n2, .*"slipway update n1"/);
+  for (const advice of [adviceOf(['n1']), adviceOf(['n2'], 'db')]) expect(advice).not.toContain('failed on');
+});

@@ -250,7 +250,7 @@ export interface NodeRecord {
   /** The profile that produced the node's configuration, and the revision of the profiles at that time. */
   readonly profile?: string | undefined;
   readonly revision?: string | undefined;
-  /** The revision before the last update. It is the one that has worked if the node's new agent falls back. */
+  /** The node's revision before `revision`. It is the one that has worked if the node's new agent falls back. */
   readonly previousRevision?: string | undefined;
   /** The certificates of that configuration. */
   readonly certificates?: readonly IssuedCertificate[] | undefined;

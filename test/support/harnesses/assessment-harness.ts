@@ -54,7 +54,7 @@ export async function assessedSite(set: ProfileSet) {
   const profiles = {
     current: set,
     get status() {
-      return { revision: this.current.revision, problem: '' };
+      return { revision: this.current.revision, loadedAt: 0, problem: '' };
     },
     awaitReload: async () => {},
   };
@@ -102,6 +102,7 @@ export async function assessedSite(set: ProfileSet) {
     nodes,
     recordOf: records.get,
     siteHelper: undefined,
+    lastInput: () => undefined,
   };
   const planner = new Planner(options);
   const evaluator = { assess: vi.fn(planner.evaluator.assess.bind(planner.evaluator)) };
@@ -135,6 +136,8 @@ export async function assessedSite(set: ProfileSet) {
       health,
       nodes,
       options,
+      planner,
+      helper,
       evaluator,
       record,
     },

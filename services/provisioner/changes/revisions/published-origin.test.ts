@@ -20,12 +20,12 @@ function open(clock = systemClock) {
     clock,
     log,
   });
-  const publish = async (id: string, yaml = oneProfile(`refuse: ${id}`), isUndo = false) => {
+  const publish = async (id: string, yaml = oneProfile(`refuse: ${id}`)) => {
     const bundle = { profilesFile: 'p.yaml', files: [{ path: 'p.yaml', content: Buffer.from(yaml) }] };
     await store.publish(
       await store.history(),
       bundle,
-      { id, by: 'eve', at: 1, commit: '', isUndo },
+      { id, by: 'eve', at: 1, commit: '', isUndo: false },
       site.logId,
     );
   };

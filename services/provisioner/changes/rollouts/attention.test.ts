@@ -1,86 +1,53 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
 import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
-import type { RecordedUpdate } from '../../model/node-record.js';
-import { RolloutAttention } from './attention.js';
+import type { ContentFailure } from '../../model/content-failure.js';
+import { RolloutAttention, type RolloutUndo } from './attention.js';
 import type { RolloutRequest } from './rollouts.js';
 
 /** Runs an update that fails on b. Another member then evaluates it. */
-async function failedUpdate(over: Partial<RolloutRequest> = {}, reason = 'ACTIVATION_FAILED') {
+async function failedUpdate(over: Partial<RolloutRequest> = {}) {
   const site = new RolloutSite();
   const assess = (condition: 'CURRENT' | 'OUTDATED') => {
     for (const name of 'abcde') site.change(name, { profile: 'web', assessment: { condition, message: '' } });
   };
   assess('OUTDATED');
   site.fingerprint = 'profile.bad..';
-  site.ends.b = { state: 'FAILED', reason };
+  site.ends.b = { state: 'FAILED', reason: 'ACTIVATION_FAILED' };
   const { start } = site.member();
   const id = await start('UPDATE', { batchSize: 1, fingerprints: Array(5).fill(site.fingerprint), ...over });
   await site.end(id);
-  const { attention } = site.member();
+  const state: { servedBy?: string | undefined; undo?: RolloutUndo } = {};
+  const failure = { rollout: id } as ContentFailure;
+  const attention = new RolloutAttention({
+    ...site.member().context,
+    results: { failedUpdates: async () => [{ failure, servedBy: state.servedBy }] },
+    undoOf: async () => state.undo,
+  });
   const read = async () => (await attention.list()).find((each) => each.id === id);
-  return {
-    site,
-    start,
-    assess,
-    isStopped: async () => (await read())?.needsFollowUp,
-    isServed: async () => (await read())?.servesFailedProfile,
-  };
+  return { site, start, assess, state, read, isStopped: async () => (await read())?.needsFollowUp };
 }
 
 describe('a failed profile', () => {
-  it.each([1, 9])(
-    "is reported until the node's content changes, with a limit of %i failures",
-    async (maxFailures) => {
-      const { site, isServed } = await failedUpdate({ maxFailures });
-      expect(await isServed()).toBe(true);
-      site.revision = 'with a new row';
-      expect(await isServed()).toBe(true);
-      site.fingerprint = 'profile.good..';
-      expect(await isServed()).toBe(false);
-    },
-  );
-
-  it('is reported until a revert if the rollout had no plan', async () => {
-    const { site, assess, isServed } = await failedUpdate({ fingerprints: [] });
-    site.revision = 'with a new row';
-    expect(await isServed()).toBe(true);
-    assess('CURRENT');
-    expect(await isServed()).toBe(false);
-  });
-
-  it('is reported if the node fails after a stop', async () => {
-    const site = new RolloutSite();
-    const { start, rollouts, attention } = site.member();
-    const id = await start('UPDATE');
-    await site.clock.advance(100);
-    await rollouts.stop(id, 'bob');
-    await site.end(id);
-    expect(await attention.list()).toMatchObject([{ servesFailedProfile: false }]);
-    site.change('a', {
-      profile: 'web',
-      update: {
-        runId: newRunId(),
-        state: 'FAILED',
-        reason: 'ACTIVATION_FAILED',
-        rollout: id,
-      } as RecordedUpdate,
+  it('is reported with its undo while its content is served', async () => {
+    const { state, read } = await failedUpdate();
+    state.undo = { change: '0123abcd-rest', revision: 'r0', declined: undefined };
+    expect(await read()).toMatchObject({ servesFailedProfile: false, undoRevision: undefined });
+    state.servedBy = 'web';
+    expect(await read()).toMatchObject({
+      servesFailedProfile: true,
+      undoRevision: 'r0',
+      undoChange: '0123abcd-rest',
+      advice: expect.stringContaining('"slipway apply --undo 0123abcd"'),
     });
-    expect(await attention.list()).toMatchObject([{ servesFailedProfile: true }]);
   });
 
-  it('outlasts a cancelled update, but not a successful one', async () => {
-    const { site, isServed } = await failedUpdate();
-    site.change('b', {
-      update: { runId: newRunId(), state: 'FAILED', reason: 'CANCELLED', rollout: 'later' } as RecordedUpdate,
-    });
-    expect(await isServed()).toBe(true);
-    site.change('b', { lastDelivered: newRunId() });
-    expect(await isServed()).toBe(false);
-  });
-
-  it.each(['UNREACHABLE', 'PROFILE_LOST', 'SITE_UNAVAILABLE'])('does not follow from %s', async (reason) => {
-    expect(await (await failedUpdate({}, reason)).isServed()).toBe(false);
+  it('gives the reason for a declined undo, and no command if no revision has worked', async () => {
+    const { state, read } = await failedUpdate();
+    state.servedBy = 'web';
+    state.undo = { change: '0123abcd', revision: undefined, declined: 'the site is paused' };
+    const { advice, undoChange } = (await read()) ?? {};
+    expect(advice).toContain('not undone automatically: the site is paused');
+    expect([undoChange, advice?.includes('--undo')]).toEqual([undefined, false]);
   });
 });
 
@@ -115,20 +82,5 @@ describe('a stopped rollout needs attention', () => {
     const later = site.clock.now() + 7 * 86_400_000;
     site.clock.now = () => later;
     expect(await isStopped()).toBe(false);
-  });
-});
-
-describe('the undo of a failed update', () => {
-  it('is offered if a node has the revision only because its new agent has fallen back', async () => {
-    const site = new RolloutSite();
-    site.ends.b = { state: 'FAILED', reason: 'ACTIVATION_FAILED' };
-    const { start, context } = site.member();
-    await site.end(await start('UPDATE', { revision: site.revision }));
-    const attention = new RolloutAttention({ ...context, undoCandidates: () => ['r0'] });
-    expect(await attention.list()).toMatchObject([{ undoRevision: 'r0' }]);
-    site.change('b', { revision: site.revision, version: '1.0.0' });
-    expect(await attention.list()).toMatchObject([{ undoRevision: undefined }]);
-    site.change('b', { agentFallback: { runId: newRunId(), since: 0, message: '', version: '1.0.0' } });
-    expect(await attention.list()).toMatchObject([{ undoRevision: 'r0' }]);
   });
 });

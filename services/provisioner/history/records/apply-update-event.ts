@@ -3,6 +3,7 @@
 import { findCause } from '../../../../shared/model/causes.js';
 import type { RunId } from '../../../../shared/model/identity.js';
 import { credentialId } from '../../../../shared/model/installation.js';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import { keepEnds } from '../../../../shared/text.js';
 import type { EventOf } from '../../model/event.js';
 import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.js';
@@ -77,7 +78,9 @@ export function updated(
       return {
         ...moved('CONFIRMED'),
         ...source(event),
-        ...(!event.renewal && record.updatedBy !== runId && { previousRevision: record.revision }),
+        ...(withoutSecrets(event.revision) !== withoutSecrets(record.revision ?? '') && {
+          previousRevision: record.revision,
+        }),
         certificates: event.certificates,
         updatedBy: runId,
         ...(!event.renewal && { lastDelivered: runId }),

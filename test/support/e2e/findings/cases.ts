@@ -163,6 +163,15 @@ export const cases: readonly FindingCase[] = [
     commands: ['plan'],
   },
   {
+    code: 'FROZEN',
+    ends: 'when defer is removed',
+    cause: async (node) => {
+      await node.provision();
+      await node.setProfile({ defer: 'until the audit' });
+    },
+    repair: (node) => node.setProfile(),
+  },
+  {
     code: 'SERVICE_NOT_STOPPED',
     ends: 'with a forced update',
     cause: async (node, { site }) => {
