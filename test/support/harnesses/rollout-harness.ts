@@ -1,6 +1,5 @@
 // Runs the rollout engine on simulated members and nodes, with a shared store and a fake clock.
 
-import { RolloutAttention } from '../../../services/provisioner/changes/rollouts/attention.js';
 import type {
   NodeRequest,
   Refusal,
@@ -120,7 +119,6 @@ export class RolloutSite {
       context,
       rollouts,
       start,
-      attention: new RolloutAttention(context),
       leave: () => void members.delete(self),
     };
   }
