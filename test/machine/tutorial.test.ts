@@ -176,7 +176,7 @@ test('a broken profile is rolled back, slipway why names the service, and the pr
   expect(output).toMatch(/ACTIVATION_FAILED.*retrun.*exit code 1$/s);
   expect(await site.run('slipway why web-1.slipway.test')).toMatch(/services\.nginx\.activate.*retrun/s);
   expect(await page()).toMatch(/is web-1/);
-  const undo = new RegExp(block('slipway apply --revision').trim().replace('ID', '\\w+')).exec(output)?.[0];
+  const undo = new RegExp(block('slipway apply --undo').trim().replace('ID', '\\w+')).exec(output)?.[0];
   expect(await site.run(`${undo} --yes`)).toContain('Published revision');
   await site.waitFor('slipway why web-1.slipway.test | grep -q "is well"');
   await editProfiles('s/retrun/return/');
