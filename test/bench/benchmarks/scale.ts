@@ -41,7 +41,7 @@ export async function measureScale(
   for (const nodes of options.sizes.length > 0 ? options.sizes : [10_000]) {
     for (const checkout of options.against === undefined ? [undefined] : [options.against, undefined]) {
       await using postgres = options.members === undefined ? undefined : await PostgresServer.create();
-      await using site = await Site.init(newDirectory(), options.fleet.groups, checkout);
+      await using site = await Site.init(newDirectory(), options.fleet.groups, checkout, ['--publish']);
       const members = new Members(site, options.members ?? 1, nodes);
       const results: Record<string, Figures> = {};
       const step: Step = async (name, work) => {
@@ -58,7 +58,8 @@ export async function measureScale(
 
 async function runSteps(run: Run): Promise<void> {
   const { site, members, postgres, nodes, step } = run;
-  site.set('provisioner', { 'records.max_count': Math.max(2 * nodes, 200_000) });
+  const fromFiles = { publish: false, profiles: sitePaths.profiles, secrets_dir: undefined };
+  site.set('provisioner', { ...fromFiles, 'records.max_count': Math.max(2 * nodes, 200_000) });
   await storeNodes(site, nodes);
   if (postgres !== undefined) {
     site.set('provisioner', {
@@ -84,6 +85,7 @@ async function runSteps(run: Run): Promise<void> {
   await step('planOfATenth', () =>
     command(site, ['plan', '--match', '*0.example.invalid', ...timeout], /Nothing would change/),
   );
+  await applyRow(run);
   const archive = `${site.directory}.tar.gz`;
   await step('backup', () => command(site, ['backup', archive, '--site', site.directory, ...timeout]));
   if (members.names.length > 1) {
@@ -110,6 +112,17 @@ async function addRow({ site, members, nodes }: Run): Promise<void> {
   await members.untilIdle();
 }
 
+/** Switches the site to publishing, and then measures `slipway apply` with one more row. */
+async function applyRow({ site, members, step }: Run): Promise<void> {
+  await members.stop(members.names, 'SIGTERM');
+  site.set('provisioner', { publish: true, profiles: undefined });
+  await members.start();
+  const apply = ['apply', site.path(sitePaths.profiles), '--yes', ...timeout];
+  await step('firstApply', () => command(site, apply).finally(() => members.untilIdle()));
+  addRows(site, ['applied.example.invalid']);
+  await step('applyNewRow', () => command(site, apply, /Published/).finally(() => members.untilIdle()));
+}
+
 async function restoreFlags({ site, postgres }: Run): Promise<string[]> {
   if (postgres === undefined) return [];
   const file = `${site.directory}.url`;
@@ -121,10 +134,11 @@ async function restoreFlags({ site, postgres }: Run): Promise<string[]> {
 async function command(site: Site, args: readonly string[], expected = /^/): Promise<Figures> {
   const { output, usage } = await site.measureCommand(args);
   if (!expected.test(output)) throw new Error(`slipway ${args[0]} did not print ${expected}:\n${output}`);
-  const { userCPUTime, systemCPUTime, maxRSS } = usage;
+  const { userCPUTime, systemCPUTime, maxRSS, replyBytes } = usage;
   return {
     commandCpuSeconds: rounded((userCPUTime + systemCPUTime) / 1e6),
     commandPeakMiB: rounded(maxRSS / 1024),
+    replyKiB: rounded(replyBytes / 1024),
   };
 }
 

@@ -61,11 +61,17 @@ export class Site implements AsyncDisposable {
   /**
    * Runs `slipway init`, then changes only the ports, `tls.groups` and `identify_timeout`.
    *
+   * @param flags of `slipway init`
    * @param checkout the built checkout that supplies the command, the services and the nodes
    */
-  static async init(directory: string, groups: readonly string[], checkout = projectRoot()): Promise<Site> {
+  static async init(
+    directory: string,
+    groups: readonly string[],
+    checkout = projectRoot(),
+    flags: readonly string[] = [],
+  ): Promise<Site> {
     const site = new Site(directory, await freePorts(portNames), checkout);
-    await site.slipway('init', directory, '--host', '127.0.0.1', '--no-context');
+    await site.slipway('init', directory, '--host', '127.0.0.1', '--no-context', ...flags);
     const { ports } = site;
     for (const service of services) {
       site.set(service, { listen: local(ports[service]), monitor_port: ports[`${service}Monitor`] });
@@ -81,11 +87,13 @@ export class Site implements AsyncDisposable {
     return join(this.directory, ...names);
   }
 
-  /** Changes settings, given by their dotted paths, for the service's next start. */
+  /** Changes settings, given by their dotted paths, for the service's next start. Undefined removes one. */
   set(service: Service, settings: Readonly<Record<string, unknown>>): void {
     const file = this.path(sitePaths[service]);
     const document = parseDocument(readFileSync(file, 'utf8'));
-    for (const [path, value] of Object.entries(settings)) document.setIn(path.split('.'), value);
+    for (const [path, value] of Object.entries(settings))
+      if (value === undefined) document.deleteIn(path.split('.'));
+      else document.setIn(path.split('.'), value);
     writeFileSync(file, String(document));
   }
 
@@ -114,11 +122,20 @@ export class Site implements AsyncDisposable {
     return this.#run([], args);
   }
 
-  /** Like {@link slipway}, and also returns the command's own resource usage. */
-  async measureCommand(args: readonly string[]): Promise<{ output: string; usage: NodeJS.ResourceUsage }> {
+  /** Like {@link slipway}, and also returns the command's own resource usage, and the size of the replies that it has received. */
+  async measureCommand(
+    args: readonly string[],
+  ): Promise<{ output: string; usage: NodeJS.ResourceUsage & { replyBytes: number } }> {
     const file = `${this.directory}.usage`;
     const hook = `import { writeFileSync } from 'node:fs';
-      process.on('exit', () => writeFileSync(${JSON.stringify(file)}, JSON.stringify(process.resourceUsage())));`;
+      import { Readable } from 'node:stream';
+      const { push } = Readable.prototype;
+      let replyBytes = 0;
+      Readable.prototype.push = function (chunk, encoding) {
+        if (chunk && this.constructor.name === 'ClientHttp2Stream') replyBytes += chunk.length;
+        return push.call(this, chunk, encoding);
+      };
+      process.on('exit', () => writeFileSync(${JSON.stringify(file)}, JSON.stringify({ ...process.resourceUsage(), replyBytes })));`;
     const output = await this.#run(['--import', `data:text/javascript,${encodeURIComponent(hook)}`], args);
     return { output, usage: JSON.parse(readFileSync(file, 'utf8')) };
   }
