@@ -138,11 +138,12 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   admin.write({ 'templates/motd': 'bad' });
   const failed = await admin.apply();
   expect(failed).toMatchObject({ code: 1, published: true, broken: [], undoRevision: third });
-  expect(failed.text).toContain(`slipway apply --revision ${third.slice(0, 8)}\n`);
+  expect(failed.undoChange).toBe(failed.change);
+  expect(failed.text).toContain(`slipway apply --undo ${failed.change.slice(0, 8)}\n`);
   expect(failed.text).toMatch(/n1.test failed: .* exited with code 1\n {2}bad\n/);
   expect(failed.text).not.toMatch(/BEING_CHECKED|OUTDATED|confirmed/);
   const status = await site.run('status');
-  expect(status).toContain(`slipway apply --revision ${third.slice(0, 8)}"`);
+  expect(status).toContain(`slipway apply --undo ${failed.change.slice(0, 8)}"`);
   // One entry is for the edit, and the other for the refused node.
   expect(status.match(/What to do/g)).toHaveLength(2);
   expect(await site.run('why', 'n1.test')).toContain('Publish any edit with "slipway apply"');
@@ -173,6 +174,73 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   }
 });
 
+async function startWellSite() {
+  const { site, admin } = await startSite();
+  const { revision: first } = await admin.apply();
+  const machines = await startNodes(site, 2);
+  for (const { identity } of machines) await site.confirmed(identity);
+  await becomeWell(site);
+  return { site, admin, first, machines };
+}
+
+test('--undo withdraws every change since the content worked, and --undo-on-failure needs no admin', {
+  tags: 'extended',
+  timeout,
+}, async () => {
+  const { site, admin, first, machines } = await startWellSite();
+  expect(await admin.apply('--undo', first)).toMatchObject({ code: 1 });
+  admin.write({ 'templates/motd': 'bad' });
+  const staged = await admin.apply('--match', 'none');
+  expect(staged).toMatchObject({ code: 3, published: true });
+  expect((await admin.cli(['update', '--all', '--dry-run'])).err).toContain(
+    `filters limited change ${staged.change.slice(0, 8)}`,
+  );
+  admin.write({ 'nodes.csv': rows('web', 'web', 'web') });
+  const failed = await admin.apply();
+  expect(failed).toMatchObject({ code: 1, undoRevision: first });
+  expect(failed.text).toMatch(/2 nodes would also receive an earlier change, in:\n.*motd\n/);
+
+  const undo = await admin.apply('--undo', failed.undoChange.slice(0, 8));
+  expect(undo).toMatchObject({ code: 0, revision: first, published: true });
+  for (const { change, revision } of [staged, failed])
+    expect(undo.text).toContain(`  ${change.slice(0, 8)}  revision ${revision.slice(0, 8)}, by eve\n`);
+  expect(motds(machines)).toEqual(['first', 'first']);
+  await becomeWell(site);
+
+  admin.write({ 'templates/motd': 'bad again' });
+  const undone = await admin.apply('--undo-on-failure');
+  expect(undone).toMatchObject({
+    code: 1,
+    results: [{ result: 'FAILED' }],
+    continueCommand: '',
+    undo: { change: undone.undoneBy, revision: first },
+  });
+  expect(undone.text).toContain(`goes back to revision ${first.slice(0, 8)}.`);
+  expect(undone.text).not.toMatch(/slipway apply|still receive|rollout resume/);
+  expect((await admin.history()).slice(0, 2)).toEqual([first, undone.revision]);
+  expect(motds(machines)).toEqual(['first', 'first']);
+  await becomeWell(site);
+});
+
+test('a frozen node keeps its files, and stops no rollout', { tags: 'extended', timeout }, async () => {
+  const { admin, machines } = await startWellSite();
+  const freeze = '  - { name: held, match: { identity: n1.test }, defer: until the audit }\n';
+  admin.write({
+    'profiles.yaml': profiles.replace('profiles:\n', `profiles:\n${freeze}`),
+    'templates/motd': 'second',
+  });
+  expect(await admin.apply()).toMatchObject({ code: 1, broken: [{ identity: 'n1.test' }] });
+  expect(await admin.apply('--allow-breaking')).toMatchObject({ code: 0, leftOut: { frozen: 1 } });
+  admin.write({ 'templates/motd': 'third' });
+  const later = await admin.apply();
+  expect(later).toMatchObject({ code: 0, results: [{ identity: 'n2.test' }], leftOut: { frozen: 1 } });
+  expect(motds(machines)).toEqual(['first', 'third']);
+  const plan = await admin.run('plan');
+  for (const text of [later.text, plan]) expect(text).toMatch(/1 node frozen.*\n.*until the audit/);
+  expect(plan).not.toContain('stops a rollout');
+  expect(JSON.parse(await admin.run('update', '--all', '--json'))).toMatchObject({ leftOut: { frozen: 1 } });
+});
+
 test('a secret neither hides a broken template nor makes a good revision look bad', {
   tags: 'extended',
   timeout,
@@ -193,7 +261,7 @@ test('a secret neither hides a broken template nor makes a good revision look ba
   writeFileSync(secret, 'bad');
   const failed = await admin.apply();
   expect(failed).toMatchObject({ code: 1, results: [{ result: 'FAILED' }] });
-  expect(failed.text + (await site.run('status'))).not.toContain('--revision');
+  expect(failed.text + (await site.run('status'))).not.toMatch(/--revision|--undo/);
 
   rmSync(secret);
   await eventually('the problem', async () => (await problemsOf(site))?.includes('SECRET_MISSING'));

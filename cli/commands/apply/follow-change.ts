@@ -48,7 +48,7 @@ export async function followChange(
   const unstarted = { ...unstartedDocument('update', flags, []), leftOut, ...summary };
   if (change.stopReason !== '') {
     const document = { ...unstarted, untouched: review.selected, stopped: change.stopMessage };
-    return { document, error: new CommandError(`no rollout was started: ${printable(change.stopMessage)}`) };
+    return { document, error: new CommandError(printable(change.stopMessage)) };
   }
   if (!review.plan.updatesEnabled) return { document: unstarted };
   terminal.err(leftOutText(leftOut));
@@ -109,7 +109,7 @@ async function followUndo(id: string, leave: AbortSignal, context: Context): Pro
   if (undo.rollout === '') {
     if (undo.active) write('The undo continues. To see it, run: slipway rollout list\n');
     else if (undo.stopReason === '') write(noUpdateText(undo.leftOut));
-    else write(`The undo has started no rollout: ${printable(undo.stopMessage)}\n`);
+    else write(`The undo has stopped: ${printable(undo.stopMessage)}\n`);
     return { ...unstartedDocument('update', flags, []), stopped: undo.stopMessage, ...summary };
   }
   write(`Following its rollout ${undo.rollout}. Ctrl-C leaves it running.\n`);

@@ -48,7 +48,7 @@ export class Admin {
 
   /** Runs `slipway apply --yes --json` on the checkout. `text` is what a person would read. */
   async apply(...flags: readonly string[]) {
-    const path = flags.includes('--revision') ? [] : [this.checkout];
+    const path = flags.includes('--revision') || flags.includes('--undo') ? [] : [this.checkout];
     const { code, out, err } = await this.cli(['apply', ...path, '--yes', '--json', ...flags]);
     return { code, text: err, ...(out === '' ? {} : JSON.parse(out)) };
   }
