@@ -15,7 +15,7 @@ import type { RolloutUndo } from './rollouts/attention.js';
 import type { Rollout } from './rollouts/rollout.js';
 import { Scope, type ScopeOptions } from './scope.js';
 import { type ChangeRequest, startChange } from './start-change.js';
-import { liveInstances, watchMembers } from './takeover.js';
+import { liveInstances, watchMembers } from './rollouts/takeover.js';
 import { noUndoMessage, UndoFinder, type Withdrawal, withdrawalTo } from './undo.js';
 
 /** A change as a caller describes it. */

@@ -19,6 +19,7 @@ import {
   type Stop,
 } from './rollout.js';
 import { creationMs } from './rollout-store.js';
+import { liveInstances, watchMembers } from './takeover.js';
 import { stopping } from './transitions.js';
 
 export interface RolloutRequest
@@ -47,9 +48,6 @@ export interface RolloutPart extends Omit<RolloutRequest, 'profiles' | 'change'>
 const maxActive = 100;
 /** An upload ends well before any member may delete its pages. */
 const maxUploadMs = creationMs / 2;
-const membersCheckMs = 1_000;
-/** The store is also scanned whenever the members change. */
-const scanIntervalMs = 30_000;
 const catchUpIntervalMs = { busy: 5_000, idle: 15_000 };
 const closeWaitMs = 1_000;
 const loggedChanges = { START: 'started', STOP: 'stopped', CANCEL_MISSED: 'stopped', RESUME: 'resumed' };
@@ -217,7 +215,7 @@ export class Rollouts {
 
   /** Takes over rollouts and delivers missed updates until `close`. Call it once this member has joined. Never rejects. */
   async watch(): Promise<void> {
-    await Promise.all([this.#watchMembers(), this.#watchAbsentNodes()]);
+    await Promise.all([watchMembers(this.#context, () => this.#takeOver()), this.#watchAbsentNodes()]);
   }
 
   async #watchAbsentNodes(): Promise<void> {
@@ -240,22 +238,6 @@ export class Rollouts {
     }
   }
 
-  async #watchMembers(): Promise<void> {
-    const { membership, clock, signal } = this.#context;
-    let scanned = { members: '', at: Number.NEGATIVE_INFINITY };
-    while (!signal.aborted) {
-      const scan = { members: this.#liveInstances().join(), at: clock.monotonic() };
-      const isDue = scan.members !== scanned.members || scan.at - scanned.at >= scanIntervalMs;
-      // The store logs its own outages.
-      if (isDue && membership.hasLease)
-        scanned = await this.#takeOver().then(
-          () => scan,
-          () => scanned,
-        );
-      await sleep(clock, membersCheckMs, signal).catch(() => {});
-    }
-  }
-
   /** Sends no more requests, and leaves the rollouts to the next process or to another member. */
   close(): Promise<void> {
     this.#closed.abort();
@@ -265,7 +247,7 @@ export class Rollouts {
   async #takeOver(): Promise<void> {
     const { store, membership, log } = this.#context;
     const { instance } = membership.self;
-    const isOrphan = (it: Rollout) => isActive(it) && !this.#liveInstances().includes(it.driver);
+    const isOrphan = (it: Rollout) => isActive(it) && !liveInstances(membership).includes(it.driver);
     for (const found of (await store.list()).filter(isActive)) {
       const { id } = found;
       const rollout = await store.change(id, (it) => (isOrphan(it) ? { ...it, driver: instance } : it));
@@ -273,11 +255,6 @@ export class Rollouts {
       log.info({ event: 'rollout_taken_over', rollout: id }, 'this process continues a rollout');
       this.#drive(id, false);
     }
-  }
-
-  #liveInstances(): string[] {
-    const { members } = this.#context.membership.view;
-    return members.filter(({ state }) => state !== 'DOWN').map(({ instance }) => instance);
   }
 
   /** Waits for this process's previous driver of the rollout, because the fence does not distinguish the two. */

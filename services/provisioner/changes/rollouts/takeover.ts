@@ -1,7 +1,7 @@
 // Finds the moments at which a member must look for work whose driver has left the cluster or was restarted.
 
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { Membership } from '../cluster/membership.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import type { Membership } from '../../cluster/membership.js';
 
 export interface TakeoverContext {
   readonly membership: Pick<Membership, 'view' | 'hasLease'>;
