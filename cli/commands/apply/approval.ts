@@ -57,9 +57,9 @@ export async function askAndApply(
 
 /** Reviews and asks again if a node whose secret was missing can now be updated. */
 export async function askAboutSkipped(first: Review, outcome: Outcome, context: Context): Promise<Outcome> {
-  // The provisioner proposes an undo only once, and an ordinary change would not keep to the undo's nodes.
-  if (first.proposal.undo !== undefined) return outcome;
-  const proposal = await Proposal.open(context.provisioner.call, first.proposal.candidate);
+  const { call } = context.provisioner;
+  const { undo, candidate } = first.proposal;
+  const proposal = await (undo ? Proposal.openUndo(call, undo.change.id) : Proposal.open(call, candidate));
   if (proposal.publishes) return outcome;
   const options = { ...first.options, skipped: [...first.selected, ...first.booting], undoOnFailure: false };
   const review = await prepareReview(proposal, options, first.status, context);

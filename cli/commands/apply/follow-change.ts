@@ -74,8 +74,7 @@ async function followRollout(change: Change, interrupt: AbortSignal, context: Co
     interrupt,
     stop: () => runner.stop(change),
     connection: flags,
-    // An undo cannot be repeated, so only its rollout can be continued.
-    ...(flags.undo === undefined && { args }),
+    args,
   };
   const report = await showProgress(call, rolloutOf(change, flags), options, terminal);
   const { undoneBy, undoDeclined, undoRevision } = await runner.untilEnded(change, interrupt);

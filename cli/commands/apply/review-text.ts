@@ -77,11 +77,11 @@ function headlines({ proposal, status }: Review): string[] {
     : [`${name} is current, but is not in use: ${printable(publication?.whyNone ?? '')}`];
 }
 
-function withdrawnLines({ proposal: { undo } }: Review): string[] {
+function withdrawnLines({ proposal: { undo, publishes } }: Review): string[] {
   if (undo === undefined) return [];
   if (undo.withdrawn.length === 0) return ['The undo withdraws no change.'];
   return [
-    `The undo withdraws ${count(undo.withdrawn.length, 'change')}:`,
+    `The undo ${publishes ? 'withdraws' : 'has already withdrawn'} ${count(undo.withdrawn.length, 'change')}:`,
     ...undo.withdrawn.map(withdrawnLine),
   ];
 }
