@@ -10,7 +10,7 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { shortChange } from '../../shared/model/change-id.js';
 import { shortRevision } from '../../shared/model/profiles-revision.js';
-import { quoteWord } from '../../shared/process/shell-words.js';
+import { joinWords } from '../../shared/process/shell-words.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { type ConnectionOptions, connectionWords } from '../connection/options.js';
@@ -184,6 +184,5 @@ export function undoCommand(
 }
 
 function commandLine(args: readonly string[]): string {
-  const words = ['slipway', ...args];
-  return printable(words.map((word) => (/^[\w.,:=/@+-]+$/.test(word) ? word : quoteWord(word))).join(' '));
+  return printable(joinWords(['slipway', ...args]));
 }

@@ -10,7 +10,12 @@ import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisi
 import { Rollout, RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { toDuration } from '../../shared/grpc/time.js';
 import { parseIdentity } from '../../shared/model/identity.js';
-import { olderMaxRolloutNodes, rolloutSizeProblem } from '../../shared/model/rollout-limits.js';
+import {
+  type BatchSize,
+  nodesAtOnce,
+  olderMaxRolloutNodes,
+  rolloutSizeProblem,
+} from '../../shared/model/rollout-limits.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../command-error.js';
@@ -35,7 +40,7 @@ import { jsonDocument } from '../presentation/json/print.js';
 import { type ProgressTerminal, withNodeProgress } from '../presentation/text/progress.js';
 import type { View } from '../presentation/text/view.js';
 import type { Terminal } from '../terminal.js';
-import { type BatchSize, nodesAtOnce, parseBatchSize } from './batch-size.js';
+import { parseBatchSize } from './batch-size.js';
 import {
   type Call,
   checkEnd,

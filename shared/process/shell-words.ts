@@ -71,3 +71,8 @@ function readDoubleQuotes(text: string, start: number): { value: string; end: nu
 export function quoteWord(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
+
+/** Returns a command line for a POSIX shell, with quotes only around the words that need them. */
+export function joinWords(words: readonly string[]): string {
+  return words.map((word) => (/^[\w.,:=/@+-]+$/.test(word) ? word : quoteWord(word))).join(' ');
+}

@@ -164,6 +164,7 @@ it('sends only failures and changes of the whole site by default', async () => {
       '• A node keeps returning unprovisioned: `a.example.net`',
       '• Two machines claim one name: `a.example.net`',
       '• Enrolment opened by `operator`',
+      '• A change failed and was undone automatically. Message: `change 0a1b2c3d of admin, back to revision fedcba98`',
       '• Renewal failed with `HELPER_EXIT`: `a.example.net`. Message: `exit code 3`',
       '• Renewal failed with `ACTIVATION_FAILED`: `a.example.net`. Message: `hooks.check exited with code 1`',
       '• Provisioning paused by `ops.example.net`. Message: `maintenance`',

@@ -4,6 +4,7 @@ import { type Command, Option } from 'commander';
 import { expandHome } from '../../../shared/files/home.js';
 import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { lacksChanges } from '../../../shared/model/change-id.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
 import { isUnimplemented } from '../../connection/extra.js';
@@ -99,10 +100,11 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
 
 /** Names a provisioner that is older than 0.6.0. Any live member counts, because the command can reconnect to it. */
 function olderProvisioner({ version, cluster }: GetStatusResponse): string | undefined {
-  const isOlder = (text: string) => /^0\.[0-5]\./.test(text);
-  const member = cluster?.members.find((each) => each.state !== MemberState.DOWN && isOlder(each.version));
+  const member = cluster?.members.find(
+    (each) => each.state !== MemberState.DOWN && lacksChanges(each.version),
+  );
   if (member !== undefined) return `member ${member.name} runs version ${member.version}`;
-  return isOlder(version) ? `the provisioner runs version ${version}` : undefined;
+  return lacksChanges(version) ? `the provisioner runs version ${version}` : undefined;
 }
 
 function runnerFor(older: string | undefined, { flags, provisioner, terminal }: Omit<Context, 'runner'>) {

@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
+import { joinWords } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
@@ -85,10 +85,7 @@ async function showPlan(identity: string | undefined, options: Options, terminal
 }
 
 function localEditsNote(options: Options): string {
-  const words = connectionWords(options).map((word) =>
-    /^[\w.,:=/@-]+$/.test(word) ? word : quoteWord(word),
-  );
-  const command = ['slipway apply --dry-run', ...words].join(' ');
+  const command = joinWords(['slipway', 'apply', '--dry-run', ...connectionWords(options)]);
   return `the plan leaves out the local edits, which differ from the current revision.\n"${printable(command)}" shows them`;
 }
 

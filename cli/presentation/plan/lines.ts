@@ -7,7 +7,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { pausedAdvice } from '../../../shared/grpc/obstacle.js';
 import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
+import { joinWords } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { adviceLine, describeFinding } from '../describe/findings.js';
@@ -145,8 +145,7 @@ function nextStep(
   const warning = planWarning(nodes, failedElsewhere, isPublishing);
   if (warning !== '') return warning;
 
-  const words = selection.map((word) => printable(/^[\w.,:=/@-]+$/.test(word) ? word : quoteWord(word)));
-  const command = `slipway ${updatesEnabled ? 'update' : 'reprovision'} ${words.join(' ')}`;
+  const command = printable(joinWords(['slipway', updatesEnabled ? 'update' : 'reprovision', ...selection]));
   const how = updatesEnabled ? `run: ${command}` : `set node_keys for updates in place, or run: ${command}`;
   const caution = nodes.some(({ reason }) => reason === 'NO_DELIVERY') ? `${restoreCaution} ` : '';
   if (hasChanges)

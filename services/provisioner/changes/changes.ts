@@ -3,6 +3,7 @@
 import { waitAtMost } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
 import { lacksChanges, shortChange } from '../../../shared/model/change-id.js';
+import type { Member } from '../model/member.js';
 import { ControlError } from '../operator/control-error.js';
 import type { Change } from './change.js';
 import { ChangeDriver, type DriverContext } from './change-driver.js';
@@ -13,9 +14,9 @@ import type { Proposal } from './revisions/publisher.js';
 import { changeIdOf, type Publication } from './revisions/revision-store.js';
 import type { RolloutUndo } from './rollouts/attention.js';
 import type { Rollout } from './rollouts/rollout.js';
+import { liveInstances, watchMembers } from './rollouts/takeover.js';
 import { Scope, type ScopeOptions } from './scope.js';
 import { type ChangeRequest, startChange } from './start-change.js';
-import { liveInstances, watchMembers } from './rollouts/takeover.js';
 import { noUndoMessage, UndoFinder, type Withdrawal, withdrawalTo } from './undo.js';
 
 /** A change as a caller describes it. */
@@ -132,7 +133,7 @@ export class Changes {
       );
     if (change === undefined) return undefined;
     return {
-      change: change.id,
+      change: this.#olderMember() === undefined ? change.id : undefined,
       revision: await this.advisedRevision(history, change),
       declined: change.undoDeclined,
     };
@@ -199,9 +200,13 @@ export class Changes {
   }
 
   /** An older member neither continues a change nor indexes its nodes' failures. */
-  #refuseOlderMembers(): void {
+  #olderMember(): Member | undefined {
     const { members } = this.#context.membership.view;
-    const older = members.find(({ state, version }) => state !== 'DOWN' && lacksChanges(version));
+    return members.find(({ state, version }) => state !== 'DOWN' && lacksChanges(version));
+  }
+
+  #refuseOlderMembers(): void {
+    const older = this.#olderMember();
     if (older !== undefined)
       throw new ControlError(
         'NOT_NOW',

@@ -77,7 +77,7 @@ export class Scope {
 }
 
 /** Returns true if the node has, or may have, the content of a withdrawn revision. */
-export function hasReceived(record: NodeRecord, withdrawn: NonNullable<StoredScope['withdrawn']>): boolean {
+function hasReceived(record: NodeRecord, withdrawn: NonNullable<StoredScope['withdrawn']>): boolean {
   const { state, revision = '', update, confirmed, run } = record;
   if (state === 'RUNNING') return true;
   const failure = lastFailedUpdate(record);

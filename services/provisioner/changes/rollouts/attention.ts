@@ -2,6 +2,7 @@
 // the same answer, also after a restart.
 
 import { shortChange } from '../../../../shared/model/change-id.js';
+import { shortRevision } from '../../../../shared/model/profiles-revision.js';
 import type { ContentFailure } from '../../model/content-failure.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
@@ -9,7 +10,8 @@ import { hasEditedNextNode } from './planned.js';
 import { absentPositions, isActive, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
 
 export interface RolloutUndo {
-  readonly change: string;
+  /** Undefined while a member is too old for an undo. */
+  readonly change: string | undefined;
   /** The revision to go back to, if there is one. */
   readonly revision: string | undefined;
   /** Why the provisioner did not undo the change, although it was asked to. */
@@ -118,19 +120,23 @@ export class RolloutAttention {
 }
 
 function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
-  const { id, counts, needsFollowUp, servesFailedProfile, canResume, undoChange, undoDeclined } = rollout;
+  const { id, counts, needsFollowUp, servesFailedProfile, canResume, undoDeclined } = rollout;
   const failures = `"slipway rollout show ${id}" lists the failures`;
   const declined =
     undoDeclined === undefined ? '' : `The change was not undone automatically: ${undoDeclined}. `;
-  const undo = undoChange === undefined ? '' : ` with "slipway apply --undo ${shortChange(undoChange)}"`;
   if (servesFailedProfile)
-    return `${declined}Fix or revert the profile${undo}, or repair the failed nodes and update them. ${failures}`;
+    return `${declined}Fix or revert the profile${undoAdvice(rollout)}, or repair the failed nodes and update them. ${failures}`;
   if (!needsFollowUp) return undefined;
   if (!canResume)
     return `The profiles have changed since rollout ${id}. Run "slipway plan", which shows what is left to do`;
   const resume = `run "slipway rollout resume ${id}" while the site is ready and not paused`;
   if (counts.FAILED > 0) return `${failures}. Fix their cause, then ${resume}`;
   return `To continue, ${resume}`;
+}
+
+function undoAdvice({ undoChange, undoRevision }: RolloutFailure): string {
+  if (undoChange !== undefined) return ` with "slipway apply --undo ${shortChange(undoChange)}"`;
+  return undoRevision === undefined ? '' : ` with "slipway apply --revision ${shortRevision(undoRevision)}"`;
 }
 
 function sample<T>(items: readonly T[]): T[] {

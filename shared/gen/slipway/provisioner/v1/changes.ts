@@ -29,7 +29,10 @@ export const protobufFileName = "slipway/provisioner/v1/changes.proto";
 
 /** The scope and the options of a change. */
 export interface ChangeOptions {
-  /** Selects the nodes to update. Not set matches all. Its `data` applies to the candidate's data file. */
+  /**
+   * Selects the nodes to update. Not set matches all. Its `data` applies to the candidate's data file. Before you pass
+   * `health` or `findings`, wait until GetFleetHealth reports no `unassessed` node.
+   */
   filter:
     | NodeFilter
     | undefined;
