@@ -52,12 +52,17 @@ export class UndoFinder {
       return target ? { target } : { whyNone: 'every earlier revision has failed, or none is stored' };
     }
     const runs = failed.map(({ failure }) => failure.runId);
-    const key = JSON.stringify([history.version, this.#context.rolloutSite.revision(), change.id, runs]);
+    const inUse = this.#context.rolloutSite.revision();
+    const key = JSON.stringify([history.version, inUse, change.id, runs]);
     const records = failed.map(({ record }) => record);
     const search = this.#searches.get(key) ?? this.#search(history, change, earlier, records);
     this.#searches.set(key, search);
     search.catch(() => this.#searches.delete(key));
-    return await search;
+    const found = await search;
+    if (this.#context.rolloutSite.revision() === inUse) return found;
+    // If a secret has changed meanwhile, the search has compared revisions that were rendered with different values.
+    this.#searches.delete(key);
+    return await this.find(history, change);
   }
 
   async #search(
