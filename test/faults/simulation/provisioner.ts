@@ -1,6 +1,8 @@
 // One simulated provisioner process: the production wiring with a simulated network, helper and storage.
 
 import { randomUUID } from 'node:crypto';
+import type { Publishing } from '../../../services/provisioner/api/revision-service.js';
+import type { ChangeContext } from '../../../services/provisioner/changes/context.js';
 import { Membership } from '../../../services/provisioner/cluster/membership.js';
 import { type ProvisionerConfig, provisionerSchema } from '../../../services/provisioner/config.js';
 import type { ProfileSource } from '../../../services/provisioner/configuration/profiles/profile-source.js';
@@ -13,6 +15,10 @@ import type { EventSink } from '../../../services/provisioner/model/event.js';
 import type { NodeAgent } from '../../../services/provisioner/model/node-agent.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
 import type { Overview } from '../../../services/provisioner/monitoring/status/overview.js';
+import {
+  openPublishedProfiles,
+  type PublishedProfiles,
+} from '../../../services/provisioner/startup/published-profiles.js';
 import type { Trust } from '../../../services/provisioner/startup/trust.js';
 import type { DatabaseHealth } from '../../../services/provisioner/store/database-health.js';
 import type { KeyedStore } from '../../../services/provisioner/store/keyed-store.js';
@@ -26,6 +32,7 @@ import type { Random } from '../../../shared/async/random.js';
 import { mergeRefusals } from '../../../shared/refusals/recent-refusals.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { Metrics } from '../../../shared/telemetry/metrics.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import type { FakeClock } from '../../support/fakes/fake-clock.js';
 import { noRecordedEvents } from '../../support/node-records.js';
 import type { SimulatedDiscovery } from './discovery.js';
@@ -35,6 +42,7 @@ import { simulatedHelper } from './helper.js';
 import { type Authorities, simulatedIssuer } from './issuer.js';
 import { simulatedKeyedStore } from './keyed-store.js';
 import type { Network } from './network.js';
+import { connectPeers, type SimulatedPeers } from './peers.js';
 import { ProcessInstance, type RealWork } from './process-instance.js';
 import { simulatedSigning } from './signing.js';
 import type { Decide, Site } from './site.js';
@@ -81,11 +89,23 @@ export interface SimulatedProvisionerOptions extends ProvisionerExtensions {
   /** Without it, a restarted provisioner knows no earlier run. */
   readonly storage: SimulatedStorage | undefined;
   readonly events: EventSink;
+  readonly processOf: (instance: string) => SimulatedProvisioner | undefined;
   readonly log: Logger;
 }
 
+/** The parts of a process that exist before its provisioner. */
+interface ProcessBase {
+  readonly proc: ProcessInstance;
+  readonly clock: Clock;
+  readonly keyedStore: KeyedStore;
+  readonly published?: PublishedProfiles;
+}
+
+const withoutPeers = { describeObstacles: async () => [], differingMembers: async () => [] };
+
 export class SimulatedProvisioner {
-  readonly proc = new ProcessInstance();
+  readonly proc: ProcessInstance;
+  readonly instance = randomUUID();
   readonly clock: Clock;
   /** Undefined outside a cluster, as is `membership`. */
   readonly name: string | undefined;
@@ -93,6 +113,7 @@ export class SimulatedProvisioner {
   readonly issuer: Trust['enrolment']['issuer'];
   readonly caApproval: Provisioner['caApproval'];
   readonly planner: Provisioner['planner'];
+  readonly nodes: Provisioner['nodes'];
   readonly rolloutSite: Provisioner['rolloutSite'];
   readonly readiness: Provisioner['readiness'];
   readonly pause: OperatorPause;
@@ -106,14 +127,31 @@ export class SimulatedProvisioner {
   isServing = false;
   /** Close the parts that a test has added to the process. */
   readonly beforeStop: (() => Promise<void>)[] = [];
+  /** Set by {@link startPublishing}. */
+  publishing: Publishing | undefined;
   readonly #provisioner: Provisioner;
+  readonly #published: PublishedProfiles | undefined;
+  readonly #peers: SimulatedPeers | undefined;
 
-  constructor(options: SimulatedProvisionerOptions) {
+  /** Builds a process that follows the published revision with a source of its own. It waits for no timer. */
+  static async withPublishedProfiles(options: SimulatedProvisionerOptions): Promise<SimulatedProvisioner> {
+    const { config, storage, log } = options;
+    const base = baseOf(options);
+    const published = await openPublishedProfiles(config, {
+      ...base,
+      logId: () => storage?.logId ?? '',
+      log,
+    });
+    return new SimulatedProvisioner({ ...options, profiles: published.profiles }, { ...base, published });
+  }
+
+  constructor(
+    options: SimulatedProvisionerOptions,
+    { proc, clock, keyedStore, published } = baseOf(options),
+  ) {
     const { config, random, site, decide, network, faults, work, pauseStore, storage, log } = options;
-    const { proc } = this;
-    const clock = proc.clock(options.clock, options.clockOffsetMs);
     const { profiles, database, stores, authorities, wrapAgent = (agent) => agent } = options;
-    const instance = randomUUID();
+    const { instance } = this;
     const dialler = { proc, site: config.site, provisioner: instance };
     const verifier = site.keys.verifier();
     const trust: Trust = {
@@ -136,6 +174,7 @@ export class SimulatedProvisioner {
       const { name, leaseMs } = config.member;
       this.name = name;
       this.membership = new Membership({ store: options.ownership, name, leaseMs, instance, clock, log });
+      if (published) this.#peers = connectPeers({ ...options, membership: this.membership, clock });
     }
     this.#provisioner = createProvisioner(
       config,
@@ -158,12 +197,8 @@ export class SimulatedProvisioner {
         database,
         membership: this.membership,
         recordStore: stores ? work.tracking(stores.records) : (storage?.records ?? new MemoryRecordStore()),
-        keyedStore: simulatedKeyedStore(
-          stores ? work.tracking(stores.keyed) : options.keyedStore,
-          proc,
-          faults,
-          options.onStored,
-        ),
+        keyedStore,
+        ...(this.#peers && { surveyPeers: this.#peers.surveyPeers, planPeers: this.#peers.planPeers }),
         recordedEvents: storage?.events ?? noRecordedEvents,
         subscribers: () => 0,
         onReadinessChange: () => {},
@@ -187,7 +222,10 @@ export class SimulatedProvisioner {
         connectDiscovery: connectDiscovery(proc, options.discovery),
       },
     );
+    this.proc = proc;
     this.clock = clock;
+    this.#published = published;
+    this.nodes = this.#provisioner.nodes;
     this.issuer = trust.enrolment.issuer;
     this.caApproval = this.#provisioner.caApproval;
     this.rolloutSite = this.#provisioner.rolloutSite;
@@ -203,11 +241,28 @@ export class SimulatedProvisioner {
   }
 
   async start(): Promise<void> {
+    if (this.#published) await loadPublished(this.#published);
     await this.pause.restore();
     if (this.membership === undefined) await this.#provisioner.restore(allPartitions);
     else await this.membership.join(`${this.name}:7420`, this.#provisioner.work);
     this.#provisioner.start();
     this.isServing = true;
+  }
+
+  /** Builds the publisher and the changes, and takes over unfinished ones. Returns undefined without `publish`. */
+  startPublishing(parts: Pick<ChangeContext, 'membership' | 'rollouts'>): Publishing | undefined {
+    const publishing = this.#published?.startPublishing({
+      ...parts,
+      provisioner: this.#provisioner,
+      flushEvents: () => this.proc.during(async () => {}),
+      peers: this.#peers?.peerSettings ?? withoutPeers,
+      offer: async (bundle, signal) => await this.#peers?.planPeers.offer(bundle, signal),
+    });
+    if (publishing === undefined) return undefined;
+    this.publishing = publishing;
+    this.beforeStop.unshift(() => publishing.changes.close());
+    void publishing.changes.watch();
+    return publishing;
   }
 
   /** Simulates SIGTERM: gives active runs `graceMs` to finish, then exits. */
@@ -221,4 +276,21 @@ export class SimulatedProvisioner {
     await this.#provisioner.records.close();
     this.proc.end();
   }
+}
+
+function baseOf(options: SimulatedProvisionerOptions): ProcessBase {
+  const { stores, work, faults, onStored } = options;
+  const proc = new ProcessInstance();
+  const store = stores ? work.tracking(stores.keyed) : options.keyedStore;
+  return {
+    proc,
+    clock: proc.clock(options.clock, options.clockOffsetMs),
+    keyedStore: simulatedKeyedStore(store, proc, faults, onStored),
+  };
+}
+
+async function loadPublished({ profiles }: PublishedProfiles): Promise<void> {
+  await profiles.useDigestKey(async () => new Secret('k'.repeat(32)));
+  await profiles.refresh();
+  profiles.watch();
 }

@@ -21,7 +21,13 @@ import { type Machine, SimulatedNode } from './node.js';
 import { MemoryPauseStore } from './pause-store.js';
 import { simulatedProber } from './prober.js';
 import { RealWork } from './process-instance.js';
-import { defaultSettings, type ProvisionerExtensions, SimulatedProvisioner } from './provisioner.js';
+import { ProfileIo } from './profile-io.js';
+import {
+  defaultSettings,
+  type ProvisionerExtensions,
+  SimulatedProvisioner,
+  type SimulatedProvisionerOptions,
+} from './provisioner.js';
 import { sendReport } from './reporting.js';
 import { type Decide, Site } from './site.js';
 import type { SimulatedStorage } from './storage.js';
@@ -29,7 +35,7 @@ import type { SimulatedStorage } from './storage.js';
 export interface SimulationOptions extends ProvisionerExtensions {
   /** Default: jwt and ed25519. */
   readonly features?: Partial<ProvisionerConfig['features']>;
-  /** Overrides of the default configuration. Durations are in milliseconds. */
+  /** Overrides of the default configuration. Durations are in milliseconds. `publish` replaces `profiles`. */
   readonly settings?: Partial<ProvisionerConfig>;
   /** Returns the helper's reply. The default configuration turns provisioning mode off. */
   readonly decide?: Decide;
@@ -99,6 +105,7 @@ export class Simulation {
   readonly #members = new Map<string, SimulatedProvisioner>();
   #discovery: SimulatedDiscovery | undefined;
   #epochs = 0;
+  #instances = 0;
 
   private constructor(site: Site, options: SimulationOptions) {
     this.#site = site;
@@ -111,9 +118,10 @@ export class Simulation {
       faults: this.faults,
       nodeAt: this.#nodeAt,
     });
+    const profileIo = options.settings?.publish ? new ProfileIo() : undefined;
     this.clock.settled = async () => {
       do await settle();
-      while (this.#work.isPending);
+      while (this.#work.isPending || (profileIo !== undefined && (await profileIo.runNext())));
       if (options.isLongRunning) return;
       for (const provisioner of this.provisioners) this.#invariants.checkFleet(provisioner);
       this.#invariants.checkWaits(this.provisioners, this.nodes, this.clock.now());
@@ -212,25 +220,31 @@ export class Simulation {
   #startMember(name: string): void {
     if (this.#members.has(name)) return;
     const member = this.#options.isCluster ? { member: memberConfig(name) } : {};
-    this.#members.set(
-      name,
-      this.#startProvisioner({ ...this.#config, ...member }, this.#pauseStore, this.storage),
-    );
+    const options = this.#optionsOf({ ...this.#config, ...member }, this.#pauseStore, this.storage);
+    const start = (provisioner: SimulatedProvisioner) => this.#members.set(name, this.#start(provisioner));
+    if (options.config.publish) void SimulatedProvisioner.withPublishedProfiles(options).then(start);
+    else start(new SimulatedProvisioner(options));
   }
 
   /** Starts another provisioner for the same site, with its own pause state. The caller must stop it. */
   addProvisioner(): SimulatedProvisioner {
-    return this.#startProvisioner(this.#config, new MemoryPauseStore());
+    return this.#start(new SimulatedProvisioner(this.#optionsOf(this.#config, new MemoryPauseStore())));
   }
 
-  #startProvisioner(
+  #start(provisioner: SimulatedProvisioner): SimulatedProvisioner {
+    this.provisioners.push(provisioner);
+    void provisioner.start().then(() => this.#options.onServing?.(provisioner, this));
+    return provisioner;
+  }
+
+  #optionsOf(
     config: ProvisionerConfig,
     pauseStore: PauseStore,
     storage?: SimulatedStorage,
-  ): SimulatedProvisioner {
-    const instance = this.provisioners.length + 1;
+  ): SimulatedProvisionerOptions {
+    this.#instances += 1;
     const { decide = this.#site.defaultReply } = this.#options;
-    const provisioner = new SimulatedProvisioner({
+    return {
       ...this.#options,
       clockOffsetMs: () => this.clockOffsetMs,
       clock: this.clock,
@@ -246,15 +260,13 @@ export class Simulation {
       pauseStore,
       keyedStore: this.keyedStore,
       storage,
-      events: this.history.sink(instance),
+      events: this.history.sink(this.#instances),
+      processOf: (instance) => this.provisioners.find((each) => each.instance === instance),
       log: loggerTo(
         { write: (line) => this.#onLogLine(line) },
         { service: 'provisioner', site: 'default', level: 'warn' },
       ),
-    });
-    this.provisioners.push(provisioner);
-    void provisioner.start().then(() => this.#options.onServing?.(provisioner, this));
-    return provisioner;
+    };
   }
 
   /** Kills the provisioner, or all members. Each restarts after `ms` without its in-memory state. */

@@ -1,7 +1,9 @@
 // An operator's commands to one provisioner process, with the real planner and rollout engine.
 
-import { randomUUID } from 'node:crypto';
-import type { RolloutFleet } from '../../../../services/provisioner/changes/rollouts/context.js';
+import type {
+  RolloutContext,
+  RolloutFleet,
+} from '../../../../services/provisioner/changes/rollouts/context.js';
 import { type RolloutRequest, Rollouts } from '../../../../services/provisioner/changes/rollouts/rollouts.js';
 import type { UpdateRequest } from '../../../../services/provisioner/model/event.js';
 import { formatFingerprint } from '../../../../services/provisioner/model/fingerprint.js';
@@ -11,6 +13,7 @@ import { ControlError } from '../../../../services/provisioner/operator/control-
 import type { PlanPage } from '../../../../services/provisioner/updates/plan/planner.js';
 import { raceAbort } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';
+import { productVersion } from '../../../../shared/telemetry/version.js';
 import type { SimulatedProvisioner } from '../../simulation/provisioner.js';
 import type { Simulation } from '../../simulation/simulation.js';
 import type { CaFiles, CaKind } from './ca-files.js';
@@ -25,13 +28,15 @@ const defaultPollMs = 30_000;
 export class Operator {
   readonly provisioner: SimulatedProvisioner;
   readonly rollouts: Rollouts;
+  /** A single provisioner is the only member. */
+  readonly membership: RolloutContext['membership'];
   readonly #simulation: Simulation;
-  readonly #monitor: RolloutMonitor;
+  readonly #monitor: RolloutMonitor | undefined;
 
   constructor(
     provisioner: SimulatedProvisioner,
     simulation: Simulation,
-    monitor: RolloutMonitor,
+    monitor: RolloutMonitor | undefined,
     minPollMs = defaultPollMs,
   ) {
     const { clock, pause, readiness, rolloutSite } = provisioner;
@@ -56,18 +61,19 @@ export class Operator {
         return readiness().ready ? undefined : { isBrief: true, message: 'the provisioner is not ready' };
       },
     };
-    const self = { instance: randomUUID(), state: 'ACTIVE' } as Member;
+    const self = { instance: provisioner.instance, state: 'ACTIVE', version: productVersion() } as Member;
     this.provisioner = provisioner;
     this.#simulation = simulation;
     this.#monitor = monitor;
+    this.membership = provisioner.membership ?? {
+      self,
+      hasLease: true,
+      view: { members: [self], owners: new Map() },
+    };
     this.rollouts = new Rollouts({
       ...rolloutSite,
       fleet,
-      membership: provisioner.membership ?? {
-        self,
-        hasLease: true,
-        view: { members: [self], owners: new Map() },
-      },
+      membership: this.membership,
       clock: { ...clock, setTimer: (ms, callback) => clock.setTimer(Math.max(ms, minPollMs), callback) },
       log: { info: () => {}, warn: () => {} },
     });
@@ -117,7 +123,7 @@ export class Operator {
 
   /** Updates the nodes that the plan selects, and returns the ID of their rollout, or empty text if there is none. */
   async updateAll(over: Partial<RolloutRequest> = {}): Promise<string> {
-    const watch = this.#monitor.beforePlan();
+    const watch = this.#monitor?.beforePlan();
     const { nodes, revision } = await this.plan(over.allowRemoval);
     const selected = nodes.filter(({ leftOutReason }) => leftOutReason === undefined);
     if (selected.length === 0) return '';
@@ -130,7 +136,7 @@ export class Operator {
       { operation: 'UPDATE', identities, fingerprints, revision, ...settings },
       by,
     );
-    watch(id, selected);
+    watch?.(id, selected);
     return id;
   }
 

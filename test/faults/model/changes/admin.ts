@@ -1,0 +1,193 @@
+// An admin's calls of the change operation. Each advances time until it has an answer, or until its process is killed.
+
+import { expect } from 'vitest';
+import type { Publishing } from '../../../../services/provisioner/api/revision-service.js';
+import type { ChangeOptions } from '../../../../services/provisioner/changes/change.js';
+import type { ChangeHistory, ListedChange } from '../../../../services/provisioner/changes/change-history.js';
+import type { NodeSelection } from '../../../../services/provisioner/model/node-selection.js';
+import { ControlError } from '../../../../services/provisioner/operator/control-error.js';
+import { SelectionError } from '../../../../services/provisioner/selection/selector.js';
+import { raceAbort } from '../../../../shared/async/clock.js';
+import type { Simulation } from '../../simulation/simulation.js';
+import { bundleOf, type Revision } from './content.js';
+import { type Intent, type Ledger, nameOf } from './ledger.js';
+import { checkUndoTarget, expectsAdvice } from './undo-rules.js';
+
+export interface ApplyOptions extends Partial<ChangeOptions> {
+  /** Repeats an earlier call. */
+  readonly id?: string;
+  /** `names` has every name that `selection` matches, including those of later machines. */
+  readonly filter?: { readonly selection: NodeSelection; readonly names: readonly string[] } | undefined;
+  readonly isUndo?: boolean;
+}
+
+/** The reason of a refusal, or KILLED. */
+export type Failure = string;
+
+const by = 'admin';
+const { signal } = new AbortController();
+const defaults: ChangeOptions = {
+  batchSize: 2,
+  batchPercent: 0,
+  maxFailures: 1,
+  waitMs: 90_000,
+  force: false,
+  allowRemoval: false,
+  undoOnFailure: false,
+};
+/** A lost member, a killed call or an automatic undo can cause these. */
+const passingFailures = [
+  'KILLED',
+  'MEMBERS_DIFFER',
+  'MEMBER_UNREACHABLE',
+  'CHANGE_PENDING',
+  'REVISION_CHANGED',
+];
+
+export class Admin {
+  readonly #simulation: Simulation;
+  readonly #ledger: Ledger;
+  readonly #disks: string;
+  #count = 0;
+
+  constructor(simulation: Simulation, ledger: Ledger, disks: string) {
+    this.#simulation = simulation;
+    this.#ledger = ledger;
+    this.#disks = disks;
+  }
+
+  /** Returns a UUID that is the same in each run of a seed. */
+  newId(): string {
+    this.#count += 1;
+    return `${String(this.#count).padStart(8, '0')}-0000-4000-8000-000000000000`;
+  }
+
+  /** It passes --allow-breaking only to freeze another node. */
+  apply(revision: Revision, given: ApplyOptions = {}): Promise<ListedChange | Failure> {
+    const { id = this.newId(), filter, isUndo = false, ...others } = given;
+    const ledger = this.#ledger;
+    const options = { ...defaults, ...others };
+    ledger.note(`apply ${nameOf({ id })} ${JSON.stringify({ ...others, filter: filter?.selection })}`);
+    return this.#command(async ({ publisher, changes }) => {
+      const allowBreaking = revision.frozen.some((each) => !ledger.current?.revision.frozen.includes(each));
+      const { id: revisionId, base } = await publisher.propose(bundleOf(revision, this.#disks), signal);
+      this.#intend({ id, at: ledger.now, revision, revisionId, options, isUndo, scope: filter?.names });
+      const scope = { filter: filter?.selection ?? {}, from: '' };
+      const draft = { revision: revisionId, scope, options, allowBreaking, undo: '' };
+      return await changes.apply({ ...draft, id, by, base, commit: '', isUndo }, signal);
+    });
+  }
+
+  /** Runs the undo that the history advises for its newest failed change. Returns undefined if it advises none. */
+  undoAsAdvised(): Promise<ListedChange | Failure | undefined> {
+    const ledger = this.#ledger;
+    const id = this.newId();
+    return this.#command(async ({ changes }) => {
+      const [advice] = await this.#advice(changes);
+      if (advice === undefined) return undefined;
+      const { change, target } = advice;
+      ledger.note(`undo ${nameOf(change)} with ${nameOf({ id })}`);
+      const { proposal } = await changes.proposeUndo(change.id, signal);
+      ledger.require(
+        proposal.id === target.revisionId,
+        `the undo of ${nameOf(change)} differs from its advice`,
+      );
+      const { revision, revisionId } = target;
+      const undo = { of: change.id, isAutomatic: false };
+      const intent = { id, at: ledger.now, revision, revisionId, options: defaults, undo };
+      this.#intend(intent);
+      const draft = {
+        revision: revisionId,
+        scope: { filter: {}, from: '' },
+        options: defaults,
+        undo: change.id,
+      };
+      const request = {
+        ...draft,
+        allowBreaking: false,
+        id,
+        by,
+        base: proposal.base,
+        commit: '',
+        isUndo: false,
+      };
+      const started = await changes.apply(request, signal);
+      ledger.reach('an advised undo is run');
+      ledger.reach(
+        'an undo goes back past the replaced revision',
+        ledger.withdrawnBy(intent)[0]?.intent !== change &&
+          ledger.publications.some((each) => each.intent === change),
+      );
+      return started;
+    });
+  }
+
+  stop(change: Intent): Promise<ListedChange | Failure> {
+    this.#ledger.note(`stop ${nameOf(change)}`);
+    change.stoppedAt ??= Number.POSITIVE_INFINITY;
+    return this.#command(async ({ changes }) => {
+      const stopped = await changes.stop(change.id, by);
+      change.stoppedAt = this.#ledger.now;
+      return stopped;
+    });
+  }
+
+  async history(): Promise<ChangeHistory> {
+    const history = await this.#command(({ changes }) => changes.history());
+    return typeof history === 'string' ? expect.fail(`cannot read the history: ${history}`) : history;
+  }
+
+  /** Checks every advised undo, and returns the revision of each by the ID of its change. */
+  async checkAdvice(): Promise<Map<string, Revision>> {
+    const ledger = this.#ledger;
+    const advice = await this.#command(({ changes }) => this.#advice(changes));
+    if (typeof advice === 'string') return new Map();
+    const latest = ledger.current;
+    if (latest !== undefined && expectsAdvice(ledger, latest))
+      ledger.require(advice.length > 0, `no undo is advised for the failed ${nameOf(latest)}`);
+    return new Map(advice.map(({ change, target }) => [change.id, target.revision]));
+  }
+
+  /** Returns the advice of ListChanges, newest first. */
+  async #advice(changes: Publishing['changes']): Promise<{ change: Intent; target: Intent }[]> {
+    const ledger = this.#ledger;
+    const history = await changes.history();
+    const advice = [];
+    for (const listed of history.changes) {
+      if (listed.result !== 'FAILED' || listed.undoneBy !== undefined) continue;
+      const revisionId = await changes.advisedRevision(history, listed);
+      const change = ledger.intents.get(listed.id);
+      const target = ledger.accepted.find((each) => each.revisionId === revisionId);
+      if (change === undefined || target === undefined) continue;
+      // A hook that has just run may be unknown to the site.
+      if (ledger.running.length === 0) checkUndoTarget(ledger, change, target.revision);
+      advice.push({ change, target });
+    }
+    return advice;
+  }
+
+  #intend(intent: Intent): void {
+    const { intents, accepted } = this.#ledger;
+    if (!accepted.some(({ id }) => id === intent.id)) intents.set(intent.id, intent);
+  }
+
+  async #command<T>(call: (site: Publishing) => Promise<T>): Promise<T | Failure> {
+    const simulation = this.#simulation;
+    await simulation.until(() => simulation.provisioner?.publishing !== undefined, 600_000, 'a provisioner');
+    const { publishing, proc } = simulation.provisioner ?? expect.fail();
+    let isAnswered = false;
+    const answer = raceAbort(call(publishing ?? expect.fail()), proc.ended).catch((error: unknown) => {
+      const isRefusal = error instanceof ControlError || error instanceof SelectionError;
+      const failure = proc.hasExited ? 'KILLED' : isRefusal ? error.reason : 'INTERNAL';
+      this.#ledger.note(`the command fails: ${failure}`);
+      this.#ledger.require(passingFailures.includes(failure), `a command was refused: ${error}`);
+      return failure;
+    });
+    void answer.then(() => {
+      isAnswered = true;
+    });
+    await simulation.advance(0);
+    await simulation.until(() => isAnswered, 120_000, "the admin's command");
+    return await answer;
+  }
+}

@@ -1,0 +1,34 @@
+// Checks that a new machine whose hook has failed is tried again soon after its content changes.
+
+import type { Simulation } from '../../simulation/simulation.js';
+import { isSame } from './content.js';
+import type { Ledger } from './ledger.js';
+
+/** Well below the shortest backoff. */
+const maxWaitSeconds = 20;
+
+/** Checks once a second from now on. Time counts only while the machine is up, and its owner can start a run. */
+export function watchBackoffs(ledger: Ledger, simulation: Simulation): void {
+  const waited = new Map<string, number>();
+  const check = () => {
+    for (const { identity, phase } of simulation.nodes) {
+      const owner = simulation.ownerOf(identity);
+      const canRun = phase === 'PROVISIONING' && owner?.isServing && owner.pause.record === undefined;
+      const seconds = canRun && hasNewContent(ledger, identity) ? (waited.get(identity) ?? 0) + 1 : 0;
+      waited.set(identity, seconds);
+      ledger.require(
+        seconds !== maxWaitSeconds,
+        `${identity} still backs off, although its content has changed`,
+      );
+    }
+    simulation.clock.setTimer(1_000, check);
+  };
+  check();
+}
+
+function hasNewContent(ledger: Ledger, identity: string): boolean {
+  const last = ledger.deliveriesTo(identity).at(-1);
+  const revision = ledger.current?.revision;
+  if (revision === undefined || last?.hook?.hasPassed !== false) return false;
+  return !isSame(last.content, ledger.wanted(revision, identity));
+}

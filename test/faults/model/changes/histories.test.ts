@@ -1,0 +1,53 @@
+// Plays seeded histories of changes, whose rules are checked throughout.
+// CHANGE_SEEDS and CHANGE_FIRST_SEED select the histories.
+
+import { afterAll, expect, test } from 'vitest';
+import { playHistory } from './history.js';
+import { type Situation, situations } from './situations.js';
+
+const { CHANGE_SEEDS, CHANGE_FIRST_SEED = '1' } = process.env;
+const isGate = CHANGE_SEEDS === undefined;
+
+/** If a change makes these miss a situation, a longer run prints seeds that reach it. */
+const gateSeeds = [6, 10, 13, 19, 36];
+const extendedSeeds = isGate ? range(1, 40).filter((seed) => !gateSeeds.includes(seed)) : [];
+const seeds = isGate ? gateSeeds : range(Number(CHANGE_FIRST_SEED), Number(CHANGE_SEEDS));
+const reached = new Map<number, ReadonlySet<Situation>>();
+
+test.each(seeds)('changes keep their rules in the history of seed %i', async (seed) => {
+  reached.set(seed, (await playHistory(seed)).ledger.reached);
+});
+
+test.runIf(isGate)('the histories reach every listed situation', () => {
+  expect(situations.filter((situation) => seedsWith(situation).length === 0)).toEqual([]);
+});
+
+test.runIf(isGate)('a seed has the same history each time', { tags: 'extended' }, async () => {
+  const first = await playHistory(1);
+  const second = await playHistory(1);
+  expect(second.simulation.faults.calls).toEqual(first.simulation.faults.calls);
+});
+
+test.for(extendedSeeds)(
+  'changes keep their rules in the history of seed %i',
+  { tags: 'extended' },
+  async (seed) => {
+    await playHistory(seed);
+  },
+);
+
+afterAll(() => {
+  if (isGate) return;
+  for (const situation of situations) {
+    const found = seedsWith(situation);
+    process.stdout.write(`${String(found.length).padStart(4)} ${situation}: ${found.slice(0, 30)}\n`);
+  }
+});
+
+function seedsWith(situation: Situation): number[] {
+  return seeds.filter((seed) => reached.get(seed)?.has(situation));
+}
+
+function range(first: number, length: number): number[] {
+  return Array.from({ length }, (_, index) => first + index);
+}

@@ -1,0 +1,160 @@
+// Records what was asked of the site, and what reached its nodes. The rules judge the product from this record alone.
+// Times are monotonic milliseconds.
+
+import type { ChangeOptions } from '../../../../services/provisioner/changes/change.js';
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { DirectoryDisk } from '../../simulation/directory-disk.js';
+import { type Content, contentOf, paths, type Revision } from './content.js';
+import type { Situation } from './situations.js';
+
+/** A change as its admin has asked for it. An automatic undo has the options of the change that it undoes. */
+export interface Intent {
+  readonly id: string;
+  readonly at: number;
+  readonly revision: Revision;
+  readonly revisionId: string;
+  readonly options: ChangeOptions;
+  /** Undefined without a filter. */
+  readonly scope?: readonly string[] | undefined;
+  /** True if the admin has gone back to the revision by its ID. */
+  readonly isUndo?: boolean;
+  readonly undo?: { readonly of: string; readonly isAutomatic: boolean } | undefined;
+  /** When the site acknowledged a stop. It is infinite while the stop has no answer. */
+  stoppedAt?: number;
+  wasTakenOver?: boolean;
+}
+
+export interface Published {
+  readonly intent: Intent;
+  readonly at: number;
+}
+
+/** A configuration that was sent to a node. */
+export interface Delivery {
+  readonly identity: string;
+  readonly runId: string;
+  readonly content: Content;
+  readonly at: number;
+  /** Undefined for a first configuration. */
+  readonly update: { readonly change: Intent; readonly revisionId: string } | undefined;
+  hook?: { readonly hasPassed: boolean; readonly at: number };
+  /** True once the site has the result of the update. */
+  hasEnded?: boolean;
+}
+
+/** Something other than content that can keep a change from its nodes. A pause counts until its end. */
+export interface Disturbance {
+  readonly kind: 'PAUSE' | 'SECRET' | 'RESTORE' | 'UNANSWERED';
+  until: number;
+}
+
+/** Every member uses a publication or a secret after this long. */
+export const reloadMs = 3_000;
+/** Every member knows the result of a hook after this long, unless a process is down. */
+export const resultLagMs = 3_000;
+
+export class Ledger {
+  readonly intents = new Map<string, Intent>();
+  /** The changes that the site has stored and kept, oldest first. */
+  readonly accepted: Intent[] = [];
+  /** Oldest first. */
+  readonly publications: Published[] = [];
+  readonly deliveries: Delivery[] = [];
+  readonly disturbances: Disturbance[] = [];
+  readonly disks = new Map<string, DirectoryDisk>();
+  /** The latest value is last. */
+  readonly secrets: { readonly value: string; readonly at: number }[] = [];
+  readonly reached = new Set<Situation>();
+  readonly violations: string[] = [];
+  readonly lines: string[] = [];
+  readonly #clock: () => Clock;
+
+  constructor(clock: () => Clock) {
+    this.#clock = clock;
+  }
+
+  get now(): number {
+    return this.#clock().monotonic();
+  }
+
+  get current(): Intent | undefined {
+    return this.publications.at(-1)?.intent;
+  }
+
+  /** The updates that have reached Configure, and have no result yet. */
+  get running(): Delivery[] {
+    return this.deliveries.filter(({ update, hasEnded }) => update !== undefined && !hasEnded);
+  }
+
+  onDisk(identity: string): Content {
+    const disk = this.disks.get(identity);
+    return { config: disk?.read(paths.config), password: disk?.read(paths.password) };
+  }
+
+  /** Returns what a revision gives a node with today's secret. */
+  wanted(revision: Revision, identity: string): Content {
+    return contentOf(revision, identity, this.secrets.at(-1)?.value ?? '');
+  }
+
+  deliveriesTo(identity: string): Delivery[] {
+    return this.deliveries.filter((each) => each.identity === identity);
+  }
+
+  deliveriesOf(change: Intent): Delivery[] {
+    return this.deliveries.filter(({ update }) => update?.change === change);
+  }
+
+  /** Returns the nodes whose last hook has failed in an update to the revision. */
+  failedWith(revisionId: string): string[] {
+    return [...this.disks.keys()].filter((identity) => {
+      const last = this.deliveriesTo(identity).findLast(({ hook }) => hook !== undefined);
+      return last?.hook?.hasPassed === false && last.update?.revisionId === revisionId;
+    });
+  }
+
+  /** Like {@link failedWith}, but without the results that are still on their way. A change has awaited its own. */
+  knownToFailWith(revisionId: string, change: Intent): string[] {
+    return this.failedWith(revisionId).filter((identity) => {
+      const { update, hook } = this.deliveriesTo(identity).findLast((each) => each.hook !== undefined) ?? {};
+      return update?.change === change || (hook?.at ?? 0) <= this.now - resultLagMs;
+    });
+  }
+
+  isDisturbedSince(at: number, kind?: Disturbance['kind']): boolean {
+    return this.disturbances.some((each) => each.until >= at && (kind ?? each.kind) === each.kind);
+  }
+
+  /** Returns the publications that an undo withdraws: those after the last one of its revision. */
+  withdrawnBy(undo: Intent): Published[] {
+    const earlier = this.publications.filter(({ intent, at }) => intent !== undo && at <= undo.at);
+    const undone = earlier.findLastIndex(({ intent }) => intent.revisionId === this.#undoneRevision(undo));
+    const target = earlier
+      .slice(0, undone)
+      .findLastIndex(({ intent }) => intent.revisionId === undo.revisionId);
+    return earlier.slice(target + 1).filter(({ intent }) => intent.revisionId !== undo.revisionId);
+  }
+
+  #undoneRevision({ undo }: Intent): string | undefined {
+    return this.intents.get(undo?.of ?? '')?.revisionId;
+  }
+
+  note(line: string): void {
+    this.lines.push(`${(this.now / 1_000).toFixed(1).padStart(7)} s: ${line}`);
+  }
+
+  /** Records a violation unless the condition holds. */
+  require(condition: boolean, violation: string): void {
+    if (condition) return;
+    this.violations.push(violation);
+    this.note(`VIOLATION: ${violation}`);
+  }
+
+  reach(situation: Situation, condition = true): void {
+    if (condition) this.reached.add(situation);
+  }
+}
+
+/** Returns the name of a change in a history. */
+export function nameOf({ id }: Pick<Intent, 'id'>): string {
+  return `change ${id.slice(0, 8)}`;
+}

@@ -1,0 +1,207 @@
+// Scripts the cases of changes that random histories rarely reach. The histories' rules apply throughout.
+
+import { describe, expect, test } from 'vitest';
+import type { ListedChange } from '../../../../services/provisioner/changes/change-history.js';
+import type { ApplyOptions } from './admin.js';
+import { firstRevision, type Revision } from './content.js';
+import { reloadMs } from './ledger.js';
+import { Scene } from './scene.js';
+
+const nodes = ['db1', 'web1', 'web2'];
+const badWeb = { web: 'web 1 is bad' };
+const undoOnFailure = true;
+
+describe('a failed change with --undo-on-failure', () => {
+  test('is undone once, on the nodes that received it', async () => {
+    const scene = await Scene.open({ nodes });
+    const id = await apply(scene, { web: 'web 1 fails on web2' }, { undoOnFailure });
+    await scene.settle();
+    const [undo, change] = (await scene.admin.history()).changes;
+    expect(change).toMatchObject({ id, result: 'FAILED', undoneBy: undo?.id });
+    expect(undo).toMatchObject({ result: 'SUCCEEDED', undo: { of: id, isAutomatic: true } });
+    expect(configsOf(scene)).toEqual(['db 0', 'web 0', 'web 0']);
+  });
+
+  test('is not undone while the site is paused', async () => {
+    const scene = await Scene.open({ nodes });
+    scene.simulation.faults.at('web1', 'Hook', 1, { kind: 'DO', when: 'DONE', act: () => scene.pause() });
+    const id = await apply(scene, badWeb, { undoOnFailure });
+    await scene.simulation.advance(30_000);
+    await expectKept(scene, id, { declined: /paused/, advised: firstRevision });
+  });
+
+  test('is not undone if a secret has failed, and has no advice', async () => {
+    const scene = await Scene.open({ nodes });
+    scene.setSecret('secret 1 is bad');
+    await scene.simulation.advance(reloadMs);
+    const id = await apply(scene, { web: 'web 1' }, { undoOnFailure });
+    await expectKept(scene, id, { declined: /today's secrets/, advised: undefined });
+  });
+
+  test('is not undone after a manual stop', async () => {
+    const scene = await Scene.open({ nodes });
+    const id = await apply(scene, badWeb, { undoOnFailure });
+    await scene.simulation.advance(1_000);
+    await scene.admin.stop(scene.ledger.current ?? expect.fail());
+    await expectKept(scene, id, { declined: undefined, advised: firstRevision });
+  });
+
+  test('is not undone if it is stopped between the end of its rollout and its undo', async () => {
+    const scene = await Scene.open({ nodes });
+    const id = await apply(scene, badWeb, { undoOnFailure });
+    const stopIfEnded = async () => {
+      if ([...scene.observer.rollouts.values()].some(({ state }) => state === 'STOPPED'))
+        await scene.simulation.provisioner?.publishing?.changes.stop(id, 'admin');
+    };
+    scene.simulation.faults.choose = ({ point }) =>
+      point === 'Store rollouts' ? [{ kind: 'DO', when: 'DONE', act: stopIfEnded }] : [];
+    (scene.ledger.current ?? expect.fail()).stoppedAt = Number.POSITIVE_INFINITY;
+    await expectKept(scene, id, { declined: undefined, advised: firstRevision });
+  });
+
+  test('is not undone after a restore', async () => {
+    const scene = await Scene.open({ nodes });
+    const id = await apply(scene, badWeb, { undoOnFailure });
+    await scene.until(
+      () => scene.simulation.history.of('web1').lines.includes('UPDATE_FINISHED'),
+      'the update',
+    );
+    await scene.restore();
+    await expectKept(scene, id, { declined: undefined, advised: firstRevision });
+  });
+
+  test('is not undone after a newer publication', async () => {
+    const scene = await Scene.open({ nodes });
+    const id = await apply(scene, badWeb, { undoOnFailure });
+    await apply(scene, { db: 'db 2' }, { filter: { selection: { match: 'db*' }, names: ['db1'] } });
+    await expectKept(scene, id, { declined: /another revision/, advised: firstRevision });
+  });
+
+  test('is not undone if its update has no answer', async () => {
+    const scene = await Scene.open({ nodes });
+    const act = () => scene.switchOff('web1', 300_000);
+    scene.simulation.faults.at('web1', 'Restart', 1, { kind: 'DO', when: 'DONE', act });
+    const id = await apply(scene, { web: 'web 1' }, { undoOnFailure, waitMs: 30_000 });
+    await scene.until(() => scene.observer.changes.get(id)?.phase === 'ENDED', 'the end of the change');
+    expect((await scene.admin.checkAdvice()).get(id)).toEqual(firstRevision);
+    await expectKept(scene, id, { declined: /outage/, advised: undefined });
+  });
+
+  test('is not undone if the replaced revision has failed too', async () => {
+    const scene = await Scene.open({ nodes });
+    await apply(scene, { web: 'web 1 fails on web2' });
+    await scene.settle();
+    const id = await apply(scene, { web: 'web 2 is bad' }, { undoOnFailure });
+    await scene.settle();
+    const { undoDeclined } = await listed(scene, id);
+    expect(undoDeclined).toMatch(/has failed on web2/);
+  });
+
+  test('is not undone if that would break a new node, but its advised undo runs', async () => {
+    const scene = await Scene.open({ nodes, restartDelayMs: () => 10_000 });
+    const earlier = { ...firstRevision, frozen: ['cache1'] };
+    await apply(scene, earlier);
+    const id = await apply(scene, { web: 'web 1 fails on web2', frozen: [] }, { undoOnFailure });
+    await scene.addMachine('cache1');
+    await expectKept(scene, id, { declined: /would break 1 configured node: cache1/, advised: earlier });
+    expect(await scene.admin.undoAsAdvised()).toMatchObject({ undo: { of: id } });
+    await scene.settle();
+    expect(configsOf(scene)).toEqual(['db 0', 'web 0', 'web 0', 'cache 0']);
+  });
+});
+
+test('no undo is advised if a revision that an admin went back to has failed', async () => {
+  const scene = await Scene.open({ nodes });
+  const id = await apply(scene, badWeb, { isUndo: true });
+  await expectKept(scene, id, { declined: undefined, advised: undefined });
+});
+
+test('no undo is advised while the secret that has failed is being replaced', async () => {
+  const scene = await Scene.open({ nodes });
+  scene.setSecret('secret 1 is bad');
+  await apply(scene, { web: 'web 1' });
+  await scene.simulation.advance(30_000);
+  scene.setSecret('secret 2');
+  expect(await scene.admin.checkAdvice()).toEqual(new Map());
+});
+
+test('a change that is stopped before its rollout exists updates no node', async () => {
+  const scene = await Scene.open({ nodes });
+  const { simulation, admin, ledger } = scene;
+  const id = admin.newId();
+  const act = () => {
+    (ledger.current ?? expect.fail()).stoppedAt = ledger.now;
+    return simulation.provisioner?.publishing?.changes.stop(id, 'admin');
+  };
+  // The second write follows the publication, and precedes the selection of the nodes.
+  simulation.faults.at('*', 'Store changes', 2, { kind: 'DO', when: 'DONE', act });
+  await apply(scene, { web: 'web 1' }, { id });
+  await scene.settle();
+  expect(await listed(scene, id)).toMatchObject({ result: 'INCOMPLETE', stop: { reason: 'OPERATOR' } });
+  expect(configsOf(scene)).toEqual(['db 0', 'web 0', 'web 0']);
+});
+
+test('a repeated ID returns its change, also after a kill and after a later publication', async () => {
+  const scene = await Scene.open({ nodes });
+  const { simulation, admin, ledger, observer } = scene;
+  const revision = { ...firstRevision, web: 'web 1' };
+  const id = admin.newId();
+  simulation.faults.at('*', 'Store site', 1, {
+    kind: 'DO',
+    when: 'DONE',
+    act: () => scene.killDriver(2_000),
+  });
+  expect(await admin.apply(revision, { id })).toBe('KILLED');
+  expect(await admin.apply(revision, { id })).toMatchObject({ id, publication: 'NEW' });
+  await scene.settle();
+  await apply(scene, { web: 'web 2' });
+  expect(await admin.apply(revision, { id })).toMatchObject({ id, result: 'SUCCEEDED' });
+  await scene.settle();
+  expect(ledger.publications.map(({ intent }) => intent.revision.web)).toEqual(['web 0', 'web 1', 'web 2']);
+  expect(observer.rollouts.size).toBe(2);
+});
+
+test('a filter by health keeps its nodes when the other member takes over', async () => {
+  const scene = await Scene.open({ nodes, isCluster: true });
+  await apply(scene, { web: 'web 1' }, { filter: { selection: { match: 'web1' }, names: ['web1'] } });
+  await scene.settle();
+  const act = () => scene.killDriver(200_000);
+  scene.simulation.faults.at('*', 'Store site', 1, { kind: 'DO', when: 'DONE', act });
+  const filter = { selection: { health: ['WELL'] }, names: ['db1', 'web1'] } as const;
+  expect(await scene.admin.apply({ ...firstRevision, web: 'web 2' }, { filter })).toBe('KILLED');
+  await scene.settle();
+  expect(scene.ledger.reached).toContain('the other member takes over a change');
+  expect(configsOf(scene)).toEqual(['db 0', 'web 2', 'web 0']);
+});
+
+/** Edits the current revision, and returns the ID of the change. */
+async function apply(scene: Scene, edit: Partial<Revision>, options: ApplyOptions = {}): Promise<string> {
+  const change = await scene.admin.apply(
+    { ...firstRevision, ...scene.ledger.current?.revision, ...edit },
+    options,
+  );
+  return typeof change === 'string' ? expect.fail(`the change was refused: ${change}`) : change.id;
+}
+
+async function listed(scene: Scene, id: string): Promise<ListedChange> {
+  return (await scene.admin.history()).changes.find((each) => each.id === id) ?? expect.fail();
+}
+
+/** Lets the site settle, and checks that the change has failed and is not undone. */
+async function expectKept(
+  scene: Scene,
+  id: string,
+  { declined, advised }: { readonly declined: RegExp | undefined; readonly advised: Revision | undefined },
+): Promise<void> {
+  await scene.settle();
+  expect(await listed(scene, id), scene.ledger.lines.join('\n')).toMatchObject({
+    result: 'FAILED',
+    undoneBy: undefined,
+  });
+  expect((await listed(scene, id)).undoDeclined).toEqual(declined && expect.stringMatching(declined));
+  expect((await scene.admin.checkAdvice()).get(id)).toEqual(advised);
+}
+
+function configsOf({ ledger }: Scene): (string | undefined)[] {
+  return [...ledger.disks.keys()].map((identity) => ledger.onDisk(identity).config);
+}

@@ -1,0 +1,250 @@
+// Builds a simulated site that publishes its profiles, and lets a test add machines and cause faults.
+
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { isActive } from '../../../../services/provisioner/changes/rollouts/rollout.js';
+import type { NodeAgent } from '../../../../services/provisioner/model/node-agent.js';
+import { toConfigureRequest } from '../../../../services/provisioner/transport/node-client/convert.js';
+import { sleep } from '../../../../shared/async/clock.js';
+import { Secret } from '../../../../shared/trust/secret.js';
+import { DirectoryDisk, memoryDirectory } from '../../simulation/directory-disk.js';
+import { LinuxMachine } from '../../simulation/linux-machine.js';
+import type { SimulatedProvisioner } from '../../simulation/provisioner.js';
+import { simulateRunDates } from '../../simulation/run-dates.js';
+import { Simulation } from '../../simulation/simulation.js';
+import { SimulatedStorage } from '../../simulation/storage.js';
+import { Operator } from '../renewal/operator.js';
+import { Admin } from './admin.js';
+import { watchBackoffs } from './backoff-rule.js';
+import { firstRevision, paths } from './content.js';
+import { Ledger, reloadMs } from './ledger.js';
+import { Observer } from './observer.js';
+import { checkEvents, checkLatestChange } from './outcome-rules.js';
+
+export interface SceneOptions {
+  readonly nodes: readonly string[];
+  readonly isCluster?: boolean;
+  /** Returns how long a run waits between Configure and Restart, which lets updates overlap. Default: 5 s. */
+  readonly restartDelayMs?: () => number;
+}
+
+const rolloutPollMs = 1_000;
+/** Covers a check-in, and the scan that returns an absent node to its rollout. */
+const catchUpMs = 80_000;
+const maxWaitMs = 30 * 60_000;
+
+export class Scene {
+  readonly ledger = new Ledger(() => this.simulation.clock);
+  readonly observer = new Observer(this.ledger, (instance) => this.#processOf(instance)?.name);
+  simulation!: Simulation;
+  admin!: Admin;
+  readonly #disks = memoryDirectory();
+  readonly #secrets = memoryDirectory();
+  /** When the last node that was switched off boots again, in monotonic milliseconds. */
+  #allOnAt = Number.NEGATIVE_INFINITY;
+
+  /** Returns a site whose nodes have confirmed the first revision. */
+  static async open({ nodes, isCluster, restartDelayMs = () => 5_000 }: SceneOptions): Promise<Scene> {
+    const scene = new Scene();
+    const { ledger, observer } = scene;
+    const simulation = await Simulation.open({
+      nodeKeys: true,
+      features: { files: true },
+      isLongRunning: true,
+      isCluster,
+      storage: new SimulatedStorage(),
+      settings: {
+        publish: true,
+        helper: undefined,
+        secrets_dir: scene.#secrets,
+        update_catch_up: 30 * 86_400_000,
+      },
+      wrapAgent: (agent) => scene.#observed(agent, restartDelayMs),
+      onServing: (provisioner, opened) =>
+        provisioner.startPublishing(new Operator(provisioner, opened, undefined, rolloutPollMs)),
+      onStored: (space, value) => observer.onStored(space, value),
+    });
+    scene.simulation = simulation;
+    scene.admin = new Admin(simulation, ledger, scene.#disks);
+    const dateRun = simulateRunDates(simulation);
+    simulation.history.onEvent = (event) => {
+      dateRun(event);
+      observer.onEvent(event);
+    };
+    scene.setSecret('secret 0');
+    await scene.until(() => simulation.isAllUp, 'the members');
+    await simulation.advance(2 * reloadMs);
+    expect(await scene.admin.apply(firstRevision)).toMatchObject({ publication: 'NEW' });
+    for (const name of nodes) await scene.addMachine(name);
+    await scene.until(() => simulation.nodes.every((node) => simulation.confirmed(node)), 'the first nodes');
+    await simulation.advance(reloadMs);
+    ledger.lines.length = 0;
+    watchBackoffs(ledger, simulation);
+    return scene;
+  }
+
+  async addMachine(identity: string): Promise<void> {
+    const { simulation, ledger, observer } = this;
+    const token = await simulation.site.keys.token(Math.floor(simulation.clock.now() / 1_000), {
+      maxUses: 1,
+    });
+    const disk = new DirectoryDisk(join(this.#disks, identity));
+    const services = { app: { paths: [paths.service], activate: () => observer.runHook(identity) } };
+    const machine = new LinuxMachine({
+      disk,
+      services,
+      probe: async () => undefined,
+      faults: simulation.faults,
+    });
+    ledger.note(`${identity} boots`);
+    ledger.disks.set(identity, disk);
+    simulation.addNode(identity, new Secret(token), machine).start();
+  }
+
+  switchOff(identity: string, downMs: number): void {
+    const { simulation, ledger, observer } = this;
+    const until = ledger.now + downMs;
+    const isUpdating = [...observer.updates.values()].some((each) => each.identity === identity);
+    const isBooting = !ledger.deliveriesTo(identity).some(({ hook }) => hook?.hasPassed);
+    ledger.note(`${identity} is off for ${downMs} ms`);
+    if (isUpdating || isBooting) ledger.disturbances.push({ kind: 'UNANSWERED', until });
+    this.#allOnAt = Math.max(this.#allOnAt, until);
+    simulation.nodes.find((node) => node.identity === identity)?.crash({ downMs });
+  }
+
+  setSecret(value: string): void {
+    const { ledger } = this;
+    ledger.note(`the secret is now "${value}"`);
+    writeFileSync(join(this.#secrets, 'password'), value, { mode: 0o600 });
+    ledger.secrets.push({ value, at: ledger.now });
+    ledger.disturbances.push({ kind: 'SECRET', until: ledger.now + reloadMs });
+  }
+
+  /** Each member is told, because the simulated members poll the stored pause only once a minute. */
+  pause(): void {
+    if (!this.simulation.provisioner?.isServing) return;
+    this.ledger.disturbances.push({ kind: 'PAUSE', until: Number.POSITIVE_INFINITY });
+    for (const { pause } of this.#running) void pause.pause('admin', 'maintenance');
+  }
+
+  resume(): void {
+    const { ledger } = this;
+    if (!this.simulation.provisioner?.isServing) return;
+    for (const each of ledger.disturbances)
+      if (each.kind === 'PAUSE') each.until = Math.min(each.until, ledger.now);
+    for (const { pause } of this.#running) void pause.resume('admin', 'done');
+  }
+
+  /** Kills the process that drives the newest unfinished change, or else the one that the admin uses. */
+  killDriver(downMs: number): void {
+    const { simulation, ledger, observer } = this;
+    const change = [...observer.changes.values()].findLast(({ id }) => this.#isUnfinished(id));
+    const driver =
+      this.#running.find(({ instance }) => instance === change?.driver) ?? simulation.provisioner;
+    if (driver === undefined) return;
+    ledger.note(`${driver.name ?? 'the provisioner'} is killed for ${downMs} ms`);
+    if (change?.phase === 'PUBLISHING' && change.driver === driver.instance) {
+      const hasPublished = ledger.current?.id === change.id;
+      const isAnnounced = simulation.history.events.some((event) => Object(event).change === change.id);
+      ledger.reach('a process is killed before a stored change has published', !hasPublished);
+      ledger.reach('a process is killed between a publication and its event', hasPublished && !isAnnounced);
+    }
+    if (driver.name === undefined) simulation.crashProvisioner(downMs);
+    else simulation.crashMember(driver.name, downMs);
+  }
+
+  /** Restarts the site with a copy of its store, as after a database's restore. */
+  async restore(): Promise<void> {
+    const { simulation, ledger } = this;
+    simulation.crashProvisioner();
+    ledger.disturbances.push({ kind: 'RESTORE', until: ledger.now });
+    simulation.storage = (await simulation.storage?.copy()) ?? expect.fail();
+    simulation.storage.logId = randomUUID();
+  }
+
+  /** Waits until every process and node is up and no change runs, and then checks the outcome. */
+  async settle(): Promise<void> {
+    const { simulation, ledger } = this;
+    ledger.note('the site settles');
+    await this.until(() => simulation.isAllUp, 'the restarts');
+    await this.untilServing();
+    this.resume();
+    await simulation.advance(Math.max(0, this.#allOnAt + catchUpMs - ledger.now));
+    await this.until(() => this.#isAtRest, 'the end of every change');
+    const { changes } = await this.admin.history();
+    checkLatestChange(ledger, (id) => changes.find((each) => each.id === id)?.result);
+    checkEvents(ledger, simulation.history.events);
+    await this.admin.checkAdvice();
+    expect([...ledger.violations, ...simulation.errors], ledger.lines.join('\n')).toEqual([]);
+  }
+
+  /** Waits until a running process owns every node. */
+  untilServing(): Promise<void> {
+    const { simulation } = this;
+    return this.until(
+      () => simulation.nodes.every(({ identity }) => simulation.ownerOf(identity)?.isServing),
+      'a takeover',
+    );
+  }
+
+  async until(condition: () => boolean, what: string): Promise<void> {
+    await this.simulation.until(condition, maxWaitMs, what).catch((cause: unknown) => {
+      throw new Error(`timed out waiting for ${what}\n${this.ledger.lines.join('\n')}`, { cause });
+    });
+  }
+
+  get #isAtRest(): boolean {
+    const { simulation, ledger, observer } = this;
+    const hasWork = simulation.nodes.some((node) => {
+      const last = ledger.deliveriesTo(node.identity).at(-1);
+      if (last?.hook === undefined) return last?.update === undefined;
+      const isCurrent =
+        last.content.config ===
+        ledger.wanted(ledger.current?.revision ?? firstRevision, node.identity).config;
+      return !last.update && (last.hook.hasPassed ? !simulation.confirmed(node) : !isCurrent);
+    });
+    return (
+      simulation.isAllUp &&
+      !hasWork &&
+      observer.updates.size === 0 &&
+      ![...observer.changes.keys()].some((id) => this.#isUnfinished(id)) &&
+      ![...observer.rollouts.values()].some(isActive)
+    );
+  }
+
+  #isUnfinished(id: string): boolean {
+    if (this.observer.changes.get(id)?.phase === 'ENDED') return false;
+    // The site deletes a change that has not published.
+    return (
+      this.simulation.keyedStore.peek('changes', id) !== undefined ||
+      this.ledger.accepted.some((each) => each.id === id)
+    );
+  }
+
+  get #running(): SimulatedProvisioner[] {
+    return this.simulation.provisioners.filter(({ proc }) => !proc.hasExited);
+  }
+
+  #processOf(instance: string): SimulatedProvisioner | undefined {
+    return this.simulation.provisioners.find((each) => each.instance === instance);
+  }
+
+  #observed(agent: NodeAgent, restartDelayMs: () => number): NodeAgent {
+    return {
+      ...agent,
+      configure: (caller, configuration, limits) => {
+        const files = toConfigureRequest(configuration).files?.items ?? [];
+        const sent = (suffix: string) => files.find(({ path }) => path.endsWith(suffix))?.content.toString();
+        const content = { config: sent(paths.config), password: sent(paths.password) };
+        this.observer.onConfigure(caller.identity, caller.runId, content);
+        return agent.configure(caller, configuration, limits);
+      },
+      restart: async (caller, splay, limits) => {
+        await sleep(this.simulation.clock, restartDelayMs(), limits.signal);
+        return await agent.restart(caller, splay, limits);
+      },
+    };
+  }
+}

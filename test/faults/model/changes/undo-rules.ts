@@ -1,0 +1,102 @@
+// Checks the revision to which an undo goes back, and that an automatic undo happens exactly when it should.
+
+import { isSame, profileOf, type Revision } from './content.js';
+import { type Intent, type Ledger, nameOf, reloadMs } from './ledger.js';
+
+/** Checks a revision that the site advises or publishes as the undo of a change. */
+export function checkUndoTarget(ledger: Ledger, change: Intent, target: Revision): void {
+  const failed = ledger.knownToFailWith(change.revisionId, change);
+  const hasRun = (revision: Revision, identity: string) =>
+    ledger
+      .deliveriesTo(identity)
+      .some(({ content, hook }) => hook?.hasPassed && content.config === revision[profileOf(identity)]);
+  const untried = failed.filter((identity) => !hasRun(target, identity));
+  // After filtered changes, the failed nodes can have files that no single revision gives them.
+  const isPossible = ledger.publications.some(({ intent }) =>
+    failed.every((identity) => ledger.onDisk(identity).config === intent.revision[profileOf(identity)]),
+  );
+  ledger.require(
+    untried.length === 0 || (!isPossible && untried.length < failed.length),
+    `the undo of ${nameOf(change)} goes back to content that has never run on ${untried}`,
+  );
+}
+
+/** Call it when an automatic undo publishes, before the ledger has its publication. */
+export function checkAutomaticUndo(ledger: Ledger, undo: Intent, change: Intent): void {
+  const replaced = ledger.publications.at(-2)?.intent;
+  const obstacle = obstacleOf(ledger, change, (revisionId) => ledger.knownToFailWith(revisionId, change));
+  ledger.require(obstacle === undefined, `${nameOf(change)} was undone automatically, although ${obstacle}`);
+  ledger.require(
+    undo.revisionId === replaced?.revisionId,
+    `the automatic undo of ${nameOf(change)} does not return to the replaced revision`,
+  );
+  ledger.reach('a change is undone automatically');
+  ledger.reach('a change is undone automatically after a takeover', change.wasTakenOver === true);
+}
+
+/** Call it when a change ends. An automatic undo would have replaced its revision by then. */
+export function checkMissingUndo(ledger: Ledger, change: Intent): void {
+  if (!change.options.undoOnFailure || !hasFailed(ledger, change)) return;
+  const secretFails = ledger
+    .deliveriesOf(change)
+    .some(({ hook, content }) => hook?.hasPassed === false && content.password?.includes('bad'));
+  ledger.reach('a secret fails a change that asked for an undo', secretFails);
+  const isDoubtful = change.stoppedAt !== undefined || ledger.isDisturbedSince(change.at);
+  ledger.require(
+    isDoubtful || obstacleOf(ledger, change, (revisionId) => ledger.failedWith(revisionId)) !== undefined,
+    `${nameOf(change)} has failed on its content, and was not undone`,
+  );
+}
+
+/** Returns true if the change's own edit has failed, and an earlier revision gives the failed nodes what they have. */
+export function expectsAdvice(ledger: Ledger, change: Intent): boolean {
+  const failed = ledger.failedWith(change.revisionId);
+  const isInstalled = (revision: Revision, identity: string) =>
+    isSame(ledger.onDisk(identity), ledger.wanted(revision, identity));
+  const isFirstPublication =
+    ledger.publications.filter(({ intent }) => intent.revisionId === change.revisionId).length === 1;
+  const hasOwnFailure = ledger.deliveriesOf(change).some(({ identity }) => failed.includes(identity));
+  if (change.isUndo || !isFirstPublication || !hasOwnFailure || ledger.isDisturbedSince(change.at))
+    return false;
+  if (failed.some((identity) => isInstalled(change.revision, identity))) return false;
+  return ledger.publications.some(({ intent: { revision } }) =>
+    failed.every((identity) => !revision.frozen.includes(identity) && isInstalled(revision, identity)),
+  );
+}
+
+/** Returns true if the change's failed hooks must stop its rollout. */
+function hasFailed(ledger: Ledger, change: Intent): boolean {
+  const tried = ledger.deliveriesOf(change).filter(({ hook }) => hook !== undefined);
+  const failed = tried.filter(({ hook }) => !hook?.hasPassed);
+  const firstNodes = failed.filter(
+    (each) => each === tried.find(({ identity }) => profileOf(identity) === profileOf(each.identity)),
+  );
+  return firstNodes.length > 0 || failed.length >= change.options.maxFailures;
+}
+
+/** Returns why the change must not be undone automatically now, if it must not. */
+function obstacleOf(
+  ledger: Ledger,
+  change: Intent,
+  failedWith: (revisionId: string) => string[],
+): string | undefined {
+  const { now } = ledger;
+  const replaced = ledger.publications.at(-2)?.intent;
+  const failed = failedWith(change.revisionId);
+  if (!change.options.undoOnFailure) return 'nobody asked for that';
+  if (ledger.current !== change || replaced === undefined) return 'it is not the latest publication';
+  if (failed.length === 0) return 'no hook has failed';
+  if ((change.stoppedAt ?? now) < now) return 'it was stopped';
+  if (ledger.isDisturbedSince(now + 1, 'PAUSE')) return 'the site is paused';
+  if (ledger.isDisturbedSince(change.at, 'RESTORE')) return 'the store was restored';
+  if (failedWith(replaced.revisionId).length > 0) return 'the replaced revision has failed too';
+  if (replaced.revision.frozen.some((identity) => !change.revision.frozen.includes(identity)))
+    return 'the replaced revision would defer a configured node';
+  const isReloading = now - (ledger.secrets.at(-1)?.at ?? 0) < reloadMs;
+  const unproven = failed.find((identity) => {
+    const installed = ledger.onDisk(identity);
+    const wanted = ledger.wanted(replaced.revision, identity);
+    return isReloading ? installed.config !== wanted.config : !isSame(installed, wanted);
+  });
+  return unproven && `the replaced revision, with today's secret, has not run on ${unproven}`;
+}
