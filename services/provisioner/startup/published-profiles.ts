@@ -12,8 +12,8 @@ import { RevisionStore } from '../changes/revisions/revision-store.js';
 import type { ProvisionerConfig } from '../config.js';
 import { ProfileSource } from '../configuration/profiles/profile-source.js';
 import { siteFeatures } from '../configuration/profiles/warnings.js';
+import type { OperatorPause } from '../fleet/pause.js';
 import type { KeyedStore } from '../store/keyed-store.js';
-import type { Provisioner } from '../wiring.js';
 
 export interface PublishedSite {
   readonly keyedStore: KeyedStore;
@@ -25,10 +25,10 @@ export interface PublishedSite {
 interface PublishingParts
   extends Pick<PublisherOptions, 'peers' | 'offer'>,
     Pick<ChangeContext, 'membership' | 'rollouts' | 'flushEvents'> {
-  readonly provisioner: Pick<
-    Provisioner,
-    'planner' | 'plannerFor' | 'rolloutSite' | 'results' | 'nodes' | 'events' | 'pause' | 'watchingSince'
-  >;
+  readonly provisioner: Pick<PublisherOptions, 'plannerFor' | 'events'> &
+    Pick<ChangeContext, 'planner' | 'rolloutSite' | 'results' | 'nodes' | 'watchingSince'> & {
+      readonly pause: Pick<OperatorPause, 'record'>;
+    };
 }
 
 export interface PublishedProfiles {
