@@ -169,7 +169,8 @@ The update runs the hooks of: nginx (1 node).
 New, waiting and reprovisioned machines receive the revision at once, whatever
 the filters are.
 The filters leave out 1 node (web-2). To update them later, apply again.
-If the new content fails on a node, the site goes back to revision aaaaaaaa.
+If the new content fails and stops the rollout, the site goes back to revision
+aaaaaaaa, provided that this is safe.
 Dry run: the command would publish revision bbbbbbbb at site lab and update 2 nodes.
 `);
     expect(JSON.parse((await apply([...flags, '--json'])).out)).toMatchObject({
@@ -296,6 +297,22 @@ describe('a change', () => {
       code: 1,
       err: expect.stringContaining('eve stopped it'),
     });
+  });
+
+  it('is withdrawn by Ctrl-C while the provisioner checks it', async () => {
+    const stop = new AbortController();
+    const { apply, calls } = setUp({
+      ApplyChange: () => {
+        stop.abort();
+        return new Promise(() => {});
+      },
+      StopChange: () => fail(status.NOT_FOUND, 'CHANGE_NOT_FOUND'),
+    });
+    expect(await apply(['--yes'], { stop: stop.signal })).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('interrupted'),
+    });
+    expect(calls.GetChange).toBeUndefined();
   });
 
   it.each([

@@ -42,7 +42,7 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
         'go back to a revision that has worked, on the nodes that have received this change',
       ).conflicts(['revision', 'undoOnFailure']),
     )
-    .option('--undo-on-failure', 'let the provisioner undo the change if it fails on a node')
+    .option('--undo-on-failure', 'let the provisioner undo the change if its failures stop the rollout')
     .option(
       '--allow-breaking',
       'publish even if configured nodes would be refused, fail or lose their profile',

@@ -18,6 +18,7 @@ import {
   textOutput,
 } from '../../rollout/follow.js';
 import { leftOutText, noUpdateText } from '../../rollout/left-out.js';
+import { undoCommand } from '../../rollout/report.js';
 import { startedText, unstartedDocument, waitMsOf } from '../../rollout/start.js';
 import type { Review } from './review.js';
 import type { Context, Flags } from './runner.js';
@@ -48,7 +49,7 @@ export async function followChange(
   const unstarted = { ...unstartedDocument('update', flags, []), leftOut, ...summary };
   if (change.stopReason !== '') {
     const document = { ...unstarted, untouched: review.selected, stopped: change.stopMessage };
-    return { document, error: new CommandError(printable(change.stopMessage)) };
+    return { document, error: new CommandError(printable(change.stopMessage) + currentNote(change, flags)) };
   }
   if (!review.plan.updatesEnabled) return { document: unstarted };
   terminal.err(leftOutText(leftOut));
@@ -77,10 +78,7 @@ async function followRollout(change: Change, interrupt: AbortSignal, context: Co
     args,
   };
   const report = await showProgress(call, rolloutOf(change, flags), options, terminal);
-  const { undoneBy, undoDeclined, undoRevision } = await runner.untilEnded(change, interrupt);
-  // The provisioner may have decided about the undo since the rollout was read.
-  if (undoDeclined !== '' && undoRevision !== '')
-    report.rollout = { ...report.rollout, undoRevision, undoChange: change.id };
+  const { undoneBy, undoDeclined } = await runner.untilEnded(change, interrupt);
   const summary = await showSummary(call, report, options, { isUndone: undoneBy !== '', undoDeclined });
   const document = { ...summary, undoneBy: undoneBy || undefined, undoDeclined: undoDeclined || undefined };
   if (undoneBy === '' && undoDeclined === '') return { document, error: endErrorOf(report.rollout) };
@@ -117,6 +115,12 @@ async function followUndo(id: string, leave: AbortSignal, context: Context): Pro
   const document = await showSummary(call, report, options);
   if (report.rollout.endedAt === undefined) write(`The undo continues. ${followAdvice(undo.rollout)}`);
   return { ...document, ...summary };
+}
+
+/** New machines receive a published revision even if its change was stopped. */
+function currentNote({ id, published, previousRevision, undoes, stopReason }: Change, flags: Flags): string {
+  if (stopReason !== 'OPERATOR' || !published || previousRevision === '' || undoes !== '') return '';
+  return `\nThe revision is current. To undo the change, run: ${undoCommand({ undoChange: id }, flags)}`;
 }
 
 function changeText({ id, revision, published }: Change): string {

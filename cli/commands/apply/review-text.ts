@@ -201,7 +201,7 @@ function undoNote({ proposal }: Review): string {
   const { id, currentId } = proposal.response;
   if (currentId === '') return 'A failure cannot be undone, because this is the first revision.';
   if (currentId === id) return 'A failure cannot be undone, because this change publishes nothing new.';
-  return `If the new content fails on a node, the site goes back to revision ${printable(shortRevision(currentId))}.`;
+  return `If the new content fails and stops the rollout, the site goes back to revision ${printable(shortRevision(currentId))}, provided that this is safe.`;
 }
 
 function selectedPlans({ plan, selected }: Review): NodePlan[] {

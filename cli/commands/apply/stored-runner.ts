@@ -3,10 +3,12 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { pagesOf } from '../../../client/pages.js';
+import { raceAbort } from '../../../shared/async/clock.js';
 import {
   Change,
   type ChangeOptions,
   ChangeServiceService as changes,
+  type StopChangeResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { FleetServiceService, NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { shortChange } from '../../../shared/model/change-id.js';
@@ -58,9 +60,12 @@ export class StoredRunner implements ChangeRunner {
     const request = { id, revision, base, commit, isUndo: this.#flags.revision !== undefined, options };
     const untilSelected = () => this.#poll(id, hasSelected, { interrupt });
     for (let attempt = 1; ; attempt++) {
-      const reply = await proposal
+      const applying = proposal
         .withCandidate(() => this.#call(changes.applyChange, request))
         .catch((error: unknown) => (isUnreachable(error) ? error : Promise.reject(error)));
+      const reply = await raceAbort(applying, interrupt).catch((error: unknown) =>
+        interrupt.aborted ? this.#withdraw(id) : Promise.reject(error),
+      );
       if (!(reply instanceof CommandError)) {
         onStarted(reply.change ?? Change.create());
         return await untilSelected().catch((error: unknown) => leaveRunning(id, error));
@@ -96,6 +101,16 @@ export class StoredRunner implements ChangeRunner {
   untilSelected(id: string, leave: AbortSignal): Promise<Change> {
     const isDone = (change: Change) => hasSelected(change) || leave.aborted;
     return this.#poll(id, isDone, { leave }).catch((error: unknown) => leaveRunning(id, error));
+  }
+
+  /** Stops a change whose request has no reply yet. If it has not published, the end of the command cancels that request. */
+  async #withdraw(id: string): Promise<StopChangeResponse> {
+    return await this.#call(changes.stopChange, { id }).catch((error: unknown) => {
+      if (!hasReason(error, 'CHANGE_NOT_FOUND')) throw error;
+      throw new CommandError(
+        'interrupted; "slipway profiles history" shows whether the revision was published',
+      );
+    });
   }
 
   /** Retries for up to --wait while the provisioner is unreachable, because it may be restarting. */

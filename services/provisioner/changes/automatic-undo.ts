@@ -15,10 +15,15 @@ export type UndoDecision = { readonly target: Publication } | { readonly decline
 
 const failureStops: readonly string[] = ['FIRST_NODE_FAILED', 'MAX_FAILURES'];
 
-/** Returns true if failures have ended the rollout, or would have if any node were left, and no operator has intervened. */
-export function hasEndedInFailure(rollout: Rollout): boolean {
+/** Returns why an ended rollout starts no undo, or undefined if its failures have ended it, or would have if any node were left. */
+export function whyNotFailed({ isStopped }: Change, rollout: Rollout): string | undefined {
   const stop = rollout.state === 'FINISHED' ? failureStop(rollout) : rollout.stop;
-  return failureStops.includes(stop?.reason ?? '') && rollout.resumedBy === '';
+  if (isStopped || stop?.reason === 'OPERATOR' || rollout.resumedBy !== '')
+    return 'an operator has stopped its rollout';
+  if (stop === undefined) return 'its failures did not reach the limit of --max-failures';
+  return failureStops.includes(stop.reason)
+    ? undefined
+    : `its rollout stopped for another reason (${stop.reason})`;
 }
 
 /** Call it once the change's rollout has ended in failure. @throws the store's error */
@@ -48,9 +53,10 @@ export async function decideUndo(
     return 'target' in found && found.target.id === replaced.id;
   };
   for (const { record, failure } of failed) {
-    const { isInstalled } = await candidate.planner.evaluator.content(record);
+    const { isInstalled, isFrozen } = await candidate.planner.evaluator.content(record);
     // A node whose agent has fallen back keeps the new files, so only the search of a manual undo can tell.
-    const hasWorked = failure.failureCause === 'AGENT_FELL_BACK' ? await isUndoTarget() : isInstalled;
+    const hasWorked =
+      failure.failureCause === 'AGENT_FELL_BACK' ? await isUndoTarget() : isInstalled || isFrozen;
     if (!hasWorked)
       return { declined: `${earlier} has not worked on ${record.identity} with today's secrets and facts` };
   }

@@ -8,11 +8,11 @@ import { shortChange } from '../../../shared/model/change-id.js';
 import { isRestoredSince } from '../model/restored.js';
 import { ControlError } from '../operator/control-error.js';
 import { SelectionError } from '../selection/selector.js';
-import { decideUndo, hasEndedInFailure } from './automatic-undo.js';
+import { decideUndo, whyNotFailed } from './automatic-undo.js';
 import type { Change } from './change.js';
 import { hasPublished, readChanges, resultOfRollout } from './change-history.js';
 import type { ChangeContext } from './context.js';
-import { isActive } from './rollouts/rollout.js';
+import { isActive, type Rollout } from './rollouts/rollout.js';
 import { selectNodes } from './select-nodes.js';
 import { BreakageError, type ChangeRequest } from './start-change.js';
 import { type UndoFinder, withdrawalTo } from './undo.js';
@@ -24,8 +24,12 @@ export interface DriverContext extends ChangeContext {
 }
 
 const pollIntervalMs = 500;
+/** A repeated step can load revisions and plan the fleet. */
+const retryDelayMs = 3_000;
 /** An undo waits this long for members that do not answer or differ. It covers the lease of one that was killed. */
 const maxUndoDelayMs = 10 * 60_000;
+
+const transientReasons: readonly string[] = ['MEMBERS_LATE', 'ROLLOUTS_LIMIT'];
 
 /** Another process drives the change, or has ended it. */
 class FencedError extends Error {}
@@ -35,7 +39,7 @@ export class ChangeDriver {
   readonly #id: string;
   #isAnnounced = false;
   /** Monotonic milliseconds. */
-  #undoRefusedAt: number | undefined;
+  #refusedAt: number | undefined;
 
   constructor(context: DriverContext, id: string) {
     this.#context = context;
@@ -57,17 +61,14 @@ export class ChangeDriver {
         if (!isFailing && !signal.aborted) log.warn(fields, 'a change cannot continue now, and will retry');
         isFailing = true;
       }
-      await sleep(rolloutSite.clock, pollIntervalMs, signal).catch(() => {});
+      await sleep(rolloutSite.clock, isFailing ? retryDelayMs : pollIntervalMs, signal).catch(() => {});
     }
   }
 
   /** Returns false if the change must wait. */
   async #step(change: Change): Promise<boolean> {
-    const { revisions, store, rolloutSite } = this.#context;
-    if (change.phase === 'PUBLISHING' && !hasPublished(change, await revisions.history())) {
-      await store.delete(change);
-      return true;
-    }
+    const { rolloutSite } = this.#context;
+    if (change.phase === 'PUBLISHING' && !(await this.#settlePublication(change))) return true;
     const rollout = change.rollout === undefined ? undefined : await rolloutSite.store.get(change.rollout);
     if (isRestoredSince(change.storeId, rolloutSite.storeId())) {
       const stop = { reason: 'RESTORED', message: 'no rollout was started, because the store was restored' };
@@ -78,16 +79,35 @@ export class ChangeDriver {
     } else if (rollout === undefined) {
       await (change.phase === 'SELECTING' ? this.#startRollout(change) : this.#end({}));
     } else if (change.phase === 'SELECTING') {
-      const { isStopped } = await this.#save((it) => ({ ...it, phase: 'ROLLING' }));
-      if (isStopped) await this.#context.rollouts.stop(rollout.id, change.by);
+      // A request to stop that comes after this check finds the rollout itself.
+      if ((await this.#save()).isStopped) await this.#context.rollouts.stop(rollout.id, change.by);
+      await this.#save((it) => ({ ...it, phase: 'ROLLING' }));
     } else if (isActive(rollout)) {
       return false;
     } else {
-      const mustUndo = change.options.undoOnFailure && !change.isStopped && hasEndedInFailure(rollout);
-      const undoDeclined = mustUndo ? await this.#undo(change) : undefined;
-      await this.#end({ result: resultOfRollout(rollout), undoDeclined });
+      await this.#finish(change, rollout);
     }
     return true;
+  }
+
+  /** Returns true if the change has published. Otherwise it ensures that it never will, and deletes it. */
+  async #settlePublication(change: Change): Promise<boolean> {
+    const { revisions, store } = this.#context;
+    const history = await revisions.history();
+    if (hasPublished(change, history)) return true;
+    // The write of a member that has stalled can still arrive. A new version of the history makes it fail.
+    const mayArrive = change.publication !== 'NONE' && history.version === change.base;
+    if (mayArrive) await revisions.confirm(history, history.logId);
+    else await store.delete(change);
+    return false;
+  }
+
+  async #finish(change: Change, rollout: Rollout): Promise<void> {
+    const result = resultOfRollout(rollout);
+    if (!change.options.undoOnFailure) return await this.#end({ result });
+    const why = whyNotFailed(change, rollout);
+    if (why === undefined) await this.#end({ result, undoDeclined: await this.#undo(change) });
+    else await this.#end({ result, undoDeclined: result === 'FAILED' ? why : undefined });
   }
 
   async #announce({ id, by, revision, previousRevision, commit, undo }: Change): Promise<void> {
@@ -110,14 +130,18 @@ export class ChangeDriver {
 
   async #startRollout(change: Change): Promise<void> {
     try {
+      refuseIfStopped(change);
       const { request, ...summary } = await selectNodes(this.#context, change);
       const rollout = request && v7();
-      const { isStopped } = await this.#save((it) => ({ ...it, ...summary, rollout }));
+      const saved = await this.#save((it) => ({ ...it, ...summary, rollout }));
       if (request === undefined || rollout === undefined) return await this.#end({});
-      if (isStopped) throw new ControlError('NOT_NOW', 'OPERATOR', 'an operator has stopped the change');
+      refuseIfStopped(saved);
       await this.#context.rollouts.start({ ...request, id: rollout, change: change.id }, change.by);
     } catch (error) {
       if (!isFinal(error)) throw error;
+      // Nodes would keep the withdrawn content, and nobody may be there to apply again.
+      if (change.undo !== undefined && transientReasons.includes(error.reason) && this.#mayWait())
+        throw error;
       const stop = { reason: error.reason, message: `no rollout was started: ${error.message}` };
       await this.#end({ stop, rollout: undefined });
     }
@@ -125,7 +149,7 @@ export class ChangeDriver {
 
   /** Returns why the change is not undone, if it is not. */
   async #undo(change: Change): Promise<string | undefined> {
-    const { finder, publisher, revisions, rolloutSite, signal } = this.#context;
+    const { finder, publisher, revisions, signal } = this.#context;
     const history = await readChanges(this.#context);
     if (history.changes.some(({ undo }) => undo?.withdraws.includes(change.id))) return undefined;
     const decision = await decideUndo(this.#context, finder, history, change);
@@ -150,12 +174,16 @@ export class ChangeDriver {
       return undefined;
     } catch (error) {
       if (error instanceof BreakageError) return `the replaced revision would break ${error.nodes}`;
-      const now = rolloutSite.clock.monotonic();
-      if (!(error instanceof ControlError)) throw error;
-      this.#undoRefusedAt ??= now;
-      if (now - this.#undoRefusedAt < maxUndoDelayMs) throw error;
+      if (!(error instanceof ControlError) || this.#mayWait()) throw error;
       return error.message;
     }
+  }
+
+  /** Returns true until an undo has been refused for too long. */
+  #mayWait(): boolean {
+    const now = this.#context.rolloutSite.clock.monotonic();
+    this.#refusedAt ??= now;
+    return now - this.#refusedAt < maxUndoDelayMs;
   }
 
   async #end(fields: Partial<Change>): Promise<void> {
@@ -166,8 +194,11 @@ export class ChangeDriver {
       phase: 'ENDED',
     }));
     const ended = { event: 'change_ended', change: id, result, reason: stop?.reason };
-    if (undoDeclined === undefined) log.info(ended, `change ${shortChange(id)} has ended`);
-    else log.warn(ended, `change ${shortChange(id)} has failed, and was not undone: ${undoDeclined}`);
+    const name = `change ${shortChange(id)}`;
+    if (undoDeclined !== undefined)
+      log.warn(ended, `${name} has failed, and was not undone: ${undoDeclined}`);
+    else if (stop !== undefined) log.warn(ended, `${name} has ended: ${stop.message}`);
+    else log.info(ended, `${name} has ended`);
   }
 
   /** Edits the change if this process still drives it. Without an edit, it only checks that. */
@@ -183,6 +214,10 @@ export class ChangeDriver {
     if (change === undefined) throw new FencedError();
     return change;
   }
+}
+
+function refuseIfStopped({ isStopped }: Change): void {
+  if (isStopped) throw new ControlError('NOT_NOW', 'OPERATOR', 'an operator has stopped the change');
 }
 
 /** Returns true if a retry would have the same error. */

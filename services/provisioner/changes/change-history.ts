@@ -10,7 +10,7 @@ import { isActive, type Rollout } from './rollouts/rollout.js';
 
 type Sources = Pick<ChangeContext, 'store' | 'revisions' | 'rolloutSite' | 'results'>;
 
-export interface ListedChange extends Omit<Change, 'options' | 'scope' | 'driver' | 'storeId'> {
+export interface ListedChange extends Omit<Change, 'options' | 'scope' | 'driver' | 'storeId' | 'base'> {
   readonly result: ChangeResult;
   readonly options?: Change['options'];
   /** The latest undo that has withdrawn it. */
@@ -55,7 +55,7 @@ export async function readChanges({
       ...change,
       rollout: change.phase === 'ENDED' ? change.rollout : own?.id,
       result: resultOf(change, rollouts, failing),
-      undoneBy: stored.find(({ undo }) => undo?.withdraws.includes(change.id))?.id,
+      undoneBy: undoOf(change, known)?.id,
     };
   });
   return { ...history, changes };
@@ -130,8 +130,18 @@ function resultOf(
   if (own ? isActive(own) : change.phase !== 'ENDED') return 'RUNNING';
   const stored = change.result ?? (change.stop ? 'INCOMPLETE' : 'NO_UPDATES');
   const results = [...rollouts.map(resultOfRollout), ...(own ? [] : [stored])];
-  if (results.includes('FAILED') || rollouts.some(({ id }) => failing.has(id))) return 'FAILED';
+  // A failure no longer counts once a later rollout of the same content has succeeded, and no node is left with it.
+  const conclusion = results.find((result) => result === 'FAILED' || result === 'SUCCEEDED');
+  if (conclusion === 'FAILED' || rollouts.some(({ id }) => failing.has(id))) return 'FAILED';
   return results.find((result) => result !== 'NO_UPDATES') ?? 'NO_UPDATES';
+}
+
+/** A change that published nothing is undone together with the publication that it has continued. */
+function undoOf(change: Known, newestFirst: readonly Known[]): Known | undefined {
+  const published = newestFirst
+    .slice(newestFirst.indexOf(change))
+    .find(({ publication }) => publication === 'NEW');
+  return newestFirst.find(({ undo }) => undo?.withdraws.includes(published?.id ?? change.id));
 }
 
 function asChange(publication: Publication, previous: Publication | undefined): Known {

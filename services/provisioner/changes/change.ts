@@ -51,6 +51,8 @@ export const changeSchema = z.object({
   previousRevision: text,
   /** CONFIRMED publishes the current revision again after a restore, which adds nothing to the history. */
   publication: z.enum(['NEW', 'CONFIRMED', 'NONE']),
+  /** The version of the history that the publication replaces. */
+  base: text,
   by: text,
   startedAt: number,
   commit: text,

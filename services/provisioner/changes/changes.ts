@@ -117,7 +117,9 @@ export class Changes {
 
   async stop(typed: string, by: string): Promise<ListedChange> {
     const { store, rollouts } = this.#context;
-    const { id } = findChange(await this.history(), typed);
+    // The history does not list a change that is still being published.
+    const isStored = (await store.list()).some((each) => each.id === typed);
+    const id = isStored ? typed : findChange(await this.history(), typed).id;
     const change = await store.update(id, (it) => (it.phase === 'ENDED' ? it : { ...it, isStopped: true }));
     if (change?.rollout !== undefined) await rollouts.stop(change.rollout, by);
     return findChange(await this.history(), id);
@@ -126,16 +128,18 @@ export class Changes {
   /** Returns how to undo a rollout whose failed content is still served, or undefined if nothing is known about that. */
   async undoOfRollout(rollout: Rollout): Promise<RolloutUndo | undefined> {
     const history = await this.history();
-    const change =
-      history.changes.find(({ id }) => id === rollout.change) ??
-      history.changes.find(
-        ({ revision, publication }) => publication === 'NEW' && rollout.revision.startsWith(revision),
-      );
+    // The history lists only the publication, even if a later change has continued it.
+    const change = history.changes.find(
+      ({ revision, publication }) => publication === 'NEW' && rollout.revision.startsWith(revision),
+    );
     if (change === undefined) return undefined;
+    const revision = await this.advisedRevision(history, change);
+    const [failed] = revision === undefined ? [] : await this.#context.finder.failedWith(revision);
     return {
       change: this.#olderMember() === undefined ? change.id : undefined,
-      revision: await this.advisedRevision(history, change),
-      declined: change.undoDeclined,
+      revision,
+      failedOn: failed?.record.identity,
+      declined: history.changes.find(({ id }) => id === rollout.change)?.undoDeclined,
     };
   }
 

@@ -27,8 +27,8 @@ export interface FailedNode {
 const space = 'failed-content';
 export const failedContentSchema = z.object({ runId: z.string() });
 
-/** New machines can fail without limit, and a few suffice to warn of their profile. */
-const maxRead = { update: Number.POSITIVE_INFINITY, first: 100 };
+/** Views read the index at every poll. New machines can fail without limit, and a few suffice to warn of their profile. */
+const maxRead = { update: 2_000, first: 100 };
 const pageSize = 100;
 const failureEvents: readonly string[] = ['UPDATE_FINISHED', 'UPDATE_FAILED', 'ACTIVATION_FAILED'];
 

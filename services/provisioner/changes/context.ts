@@ -12,7 +12,7 @@ import type { Rollouts } from './rollouts/rollouts.js';
 
 export interface ChangeContext extends Pick<RolloutContext, 'membership' | 'signal' | 'log'> {
   readonly store: ChangeStore;
-  readonly revisions: Pick<RevisionStore, 'history' | 'read'>;
+  readonly revisions: Pick<RevisionStore, 'history' | 'read' | 'confirm'>;
   readonly publisher: Publisher;
   readonly rollouts: Pick<Rollouts, 'start' | 'stop'>;
   readonly rolloutSite: RolloutSite;

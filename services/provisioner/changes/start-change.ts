@@ -55,6 +55,7 @@ export async function startChange(
     revision: candidate.id,
     previousRevision: history.publications[0]?.id ?? '',
     publication,
+    base,
     by,
     startedAt: rolloutSite.clock.now(),
     commit,
@@ -63,9 +64,16 @@ export async function startChange(
     undo,
     files,
   };
-  if ((await store.create(change, names)) === undefined) return;
-  if (publication === 'NONE') await store.update(id, (it) => ({ ...it, phase: 'SELECTING' }));
-  else await publisher.commit(candidate, { base, commit, isUndo, by, change: id }, signal);
+  const stored = await store.create(change, names);
+  if (stored === undefined) return;
+  try {
+    if (publication === 'NONE') await store.update(id, (it) => ({ ...it, phase: 'SELECTING' }));
+    else await publisher.commit(candidate, { base, commit, isUndo, by, change: id }, signal);
+  } catch (error) {
+    // After any other error, the write may still take effect.
+    if (error instanceof ControlError || error === signal.reason) await store.delete(stored);
+    throw error;
+  }
 }
 
 /** Plans again, because nodes can be provisioned during the review. */

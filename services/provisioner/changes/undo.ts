@@ -114,8 +114,9 @@ export class UndoFinder {
     if (candidate === undefined) return [];
     const worked: NodeRecord[] = [];
     for (const record of nodes) {
-      const { fingerprint, isInstalled } = await candidate.planner.evaluator.content(record);
-      const isRunning = isInstalled && currentFallback(record) === undefined;
+      const { fingerprint, isInstalled, isFrozen } = await candidate.planner.evaluator.content(record);
+      // A revision that freezes the node leaves it with the content that it has.
+      const isRunning = (isInstalled || isFrozen) && currentFallback(record) === undefined;
       const isWorkingRevision = workingRevision(record) === publication.id;
       if (isRunning || isWorkingRevision || isSameContent(fingerprint, working.get(record.identity)))
         worked.push(record);

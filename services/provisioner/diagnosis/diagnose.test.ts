@@ -238,7 +238,15 @@ it.each<[Partial<NodeRecord>, string[]]>([
 it('keeps a failed rollback through attempts that activate nothing, until one is confirmed', () => {
   let record = nodeRecord('n1', { state: 'CONFIRMED', update: attempt('SENT', hours(-2)) });
   const after = (type: string, since: number, details: object) => {
-    const event = { type, runId: runIdAt(since), renewal: false, by: '', message: '', ...details };
+    const event = {
+      type,
+      runId: runIdAt(since),
+      renewal: false,
+      by: '',
+      message: '',
+      revision: '',
+      ...details,
+    };
     record = { ...record, ...updated(record, event as unknown as Parameters<typeof updated>[1], since) };
     return [problemReasons(problems(record)), reasons(record)];
   };

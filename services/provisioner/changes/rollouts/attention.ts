@@ -14,6 +14,8 @@ export interface RolloutUndo {
   readonly change: string | undefined;
   /** The revision to go back to, if there is one. */
   readonly revision: string | undefined;
+  /** Another node on which that revision has failed. */
+  readonly failedOn?: string | undefined;
   /** Why the provisioner did not undo the change, although it was asked to. */
   readonly declined: string | undefined;
 }
@@ -33,6 +35,7 @@ export interface RolloutFailure {
   readonly servesFailedProfile: boolean;
   readonly undoRevision?: string | undefined;
   readonly undoChange?: string | undefined;
+  readonly undoFailedOn?: string | undefined;
   readonly undoDeclined?: string | undefined;
 }
 
@@ -81,7 +84,13 @@ export class RolloutAttention {
     const servesFailedProfile = serving.has(rollout.id);
     const undo = servesFailedProfile && !isActive(rollout) ? await this.#site.undoOf(rollout) : undefined;
     const undoChange = undo?.revision === undefined ? undefined : undo.change;
-    return { servesFailedProfile, undoRevision: undo?.revision, undoChange, undoDeclined: undo?.declined };
+    return {
+      servesFailedProfile,
+      undoRevision: undo?.revision,
+      undoChange,
+      undoFailedOn: undo?.failedOn,
+      undoDeclined: undo?.declined,
+    };
   }
 
   /** Returns the rollouts whose failed content is still served. */
@@ -134,9 +143,14 @@ function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
   return `To continue, ${resume}`;
 }
 
-function undoAdvice({ undoChange, undoRevision }: RolloutFailure): string {
-  if (undoChange !== undefined) return ` with "slipway apply --undo ${shortChange(undoChange)}"`;
-  return undoRevision === undefined ? '' : ` with "slipway apply --revision ${shortRevision(undoRevision)}"`;
+function undoAdvice({ undoChange, undoRevision, undoFailedOn }: RolloutFailure): string {
+  if (undoRevision === undefined) return '';
+  const flag =
+    undoChange === undefined
+      ? `--revision ${shortRevision(undoRevision)}`
+      : `--undo ${shortChange(undoChange)}`;
+  const caution = undoFailedOn === undefined ? '' : ` (the earlier revision has failed on ${undoFailedOn})`;
+  return ` with "slipway apply ${flag}"${caution}`;
 }
 
 function sample<T>(items: readonly T[]): T[] {

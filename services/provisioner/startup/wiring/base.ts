@@ -26,10 +26,11 @@ import type { NodeRecordStore } from '../../store/node-record-store.js';
 import type { PauseStore } from '../../store/pause-store.js';
 import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
 import type { ConnectDiscovery } from '../../transport/sightings/watch.js';
-/** Resources that the caller opens and closes. */ import type { Planner } from '../../updates/plan/planner.js';
+import type { Planner } from '../../updates/plan/planner.js';
 import type { PlanPeers } from '../../updates/plan/shares.js';
 import type { Trust } from '../trust.js';
 
+/** Resources that the caller opens and closes. */
 export interface Dependencies {
   /** This provisioner's instance ID. */
   readonly instance: string;

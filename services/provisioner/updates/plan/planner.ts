@@ -282,7 +282,9 @@ export class Planner {
       if (stored !== undefined) return stored;
     }
     const verdict = await this.evaluate(record, evaluation);
-    const isConfigured = record.state === 'CONFIRMED' || record.state === 'AWAITING_CONFIRMATION';
+    const isDelivering = record.state === 'RUNNING' && verdict.previousProfile !== undefined;
+    const isConfigured =
+      record.state === 'CONFIRMED' || record.state === 'AWAITING_CONFIRMATION' || isDelivering;
     if (candidate === undefined || !isConfigured) return verdict;
     const brokenBy = await candidate.whyBroken(record, verdict, evaluation);
     return { ...verdict, brokenBy, earlierPaths: await candidate.earlierPaths(record, verdict, evaluation) };
