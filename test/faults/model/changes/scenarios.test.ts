@@ -56,7 +56,7 @@ describe('a failed change with --undo-on-failure', () => {
     scene.simulation.faults.choose = ({ point }) =>
       point === 'Store rollouts' ? [{ kind: 'DO', when: 'DONE', act: stopIfEnded }] : [];
     (scene.ledger.current ?? expect.fail()).stoppedAt = Number.POSITIVE_INFINITY;
-    await expectKept(scene, id, { declined: undefined, advised: firstRevision });
+    await expectKept(scene, id, { declined: /operator has stopped/, advised: firstRevision });
   });
 
   test('is not undone after a restore', async () => {
