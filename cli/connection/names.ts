@@ -24,6 +24,12 @@ export async function isNodeName(api: Lister, text: string): Promise<boolean> {
   return found.some((records) => records?.length);
 }
 
+/** Returns false if the call fails. */
+export async function isFrozen(api: Lister, identity: string): Promise<boolean> {
+  const [record] = (await firstRecords(api, { match: identity.toLowerCase() })) ?? [];
+  return record?.findings.some(({ code }) => code === 'FROZEN') === true;
+}
+
 /**
  * Returns warnings about the filter's effect.
  *

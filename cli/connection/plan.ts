@@ -93,10 +93,26 @@ function withSelection(node: NodePlan, updatesEnabled: boolean, { force }: PlanO
   return { ...node, selected: reason === undefined, leftOutReason: reason ?? '' };
 }
 
-/** Returns some nodes outside the plan whose update has failed or has no result yet, and whose profile the plan may change. */
+/**
+ * Returns some machines outside the plan on which a profile that it may change has failed, or has no result yet.
+ *
+ * @param isPartial false if the plan has all confirmed nodes
+ */
 export async function failedElsewhere(
   api: Pick<PlanApi, 'listNodeRecords'>,
   { nodes }: Pick<Plan, 'nodes'>,
+  isPartial = true,
+): Promise<string[]> {
+  const listed = isPartial ? await troubledUpdates(api, nodes) : [];
+  const found = new Set([...nodes.flatMap(({ failedOn }) => failedOn), ...listed]);
+  const planned = new Set(nodes.map(({ identity }) => identity));
+  return [...found].filter((identity) => !planned.has(identity));
+}
+
+/** Returns some nodes of the changed profiles whose update has failed or has no result yet. */
+async function troubledUpdates(
+  api: Pick<PlanApi, 'listNodeRecords'>,
+  nodes: readonly NodePlan[],
 ): Promise<string[]> {
   const changed = nodes.filter(({ result, profile }) => changingResults.includes(result) && profile !== '');
   const profiles = [...new Set(changed.map(({ profile }) => profile))].slice(0, maxProfiles);
@@ -106,9 +122,7 @@ export async function failedElsewhere(
   const activating = await someRecords(api, profiles, ['UPDATE_UNCONFIRMED']);
   const failed = await someRecords(api, profiles, ['UPDATE_FAILED', 'UPDATE_UNANSWERED', 'AGENT_FELL_BACK']);
   const unconfirmed = activating.filter(({ update }) => update?.state === UpdateState.SENT);
-  const found = new Set([...failed, ...unconfirmed].map(({ identity }) => identity));
-  const planned = new Set(nodes.map(({ identity }) => identity));
-  return [...found].filter((identity) => !planned.has(identity));
+  return [...failed, ...unconfirmed].map(({ identity }) => identity);
 }
 
 /** Returns no records if the provisioner cannot apply the filter. */

@@ -21,6 +21,7 @@ import { printableLines } from '../presentation/text/multiline.js';
 import { colourise } from '../presentation/text/style.js';
 import { formatClock } from '../presentation/text/time.js';
 import type { View } from '../presentation/text/view.js';
+import { wrap } from '../presentation/text/wrap.js';
 
 const barWidth = 24;
 const clearLine = '\r\u001b[K';
@@ -107,18 +108,19 @@ export class RolloutReport {
   end(stopped: string, { commands, undo, undoDeclined, servesFailedProfile }: Advice): void {
     const { nodes, failed, unfinished } = this.rollout;
     const advice = servesFailedProfile
-      ? 'If the fault is only in the failed nodes, to continue'
-      : 'To continue';
+      ? 'If only the failed nodes are at fault, continue with the untouched nodes:'
+      : 'To continue with the untouched nodes, run:';
+    const wrapped = (text: string) => wrap(text, this.#view.columns);
     const lines = [
       ...(stopped === '' ? [] : [`Stopped: ${printable(stopped)}`]),
       `${count(nodes, 'node')}: ${totalsOf(this.rollout)}`,
-      ...(servesFailedProfile ? [`${failedProfile.title} ${failedProfile.text}`] : []),
+      ...(servesFailedProfile ? wrapped(`${failedProfile.title} ${failedProfile.text}`) : []),
       ...this.#notes(),
       ...(failed + unfinished > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
-      ...(undoDeclined ? [`The change was not undone: ${printable(undoDeclined)}`] : []),
+      ...(undoDeclined ? wrapped(`The change was not undone: ${printable(undoDeclined)}`) : []),
       ...(undo ? ['To undo the change, run:', `  ${undo}`] : []),
       ...commands.flatMap((command, index) => [
-        index === 0 ? `${advice} with the untouched nodes, run:` : 'Or resume this rollout:',
+        index === 0 ? advice : 'Or resume this rollout:',
         `  ${command}`,
       ]),
     ];

@@ -76,7 +76,7 @@ export async function selectUpdates(
   const leftOut = { ...countLeftOut(unselected), unconfirmed };
   terminal.err(leftOutText(leftOut));
   warnAboutNodes(selected, matching, plans, terminal);
-  if (isPartial) warnAboutFailuresElsewhere(await failedElsewhere(api, plan), terminal);
+  warnAboutFailuresElsewhere(await failedElsewhere(api, plan, isPartial), terminal);
   return {
     selected,
     revision: plan.revision,

@@ -320,7 +320,7 @@ export async function startSelected(
 
 /** Returns the line that precedes a rollout's progress. */
 export function startedText(id: string): string {
-  return `Started rollout ${id}. It continues if this terminal is closed; Ctrl-C stops it.\n`;
+  return `Started rollout ${id}.\nIt continues if this terminal is closed; Ctrl-C stops it.\n`;
 }
 
 /** Returns the JSON document of a command that starts no rollout. */

@@ -24,9 +24,9 @@ export function warnAbout(text: string, identities: readonly string[], terminal:
   if (identities.length > 0) warnOnce(terminal, `${text} ${names.join(', ')}${more}`);
 }
 
-/** @param identities the nodes outside the selection whose update of a selected profile has failed, or is running */
+/** @param identities the machines outside the selection on which a selected profile has failed, or has no result yet */
 export function warnAboutFailuresElsewhere(identities: readonly string[], terminal: Terminal): void {
-  warnAbout('an update of the same profile has failed, or has no result yet, on', identities, terminal);
+  warnAbout('the same profile has failed, or has no result yet, on', identities, terminal);
 }
 
 /** Warns if filters have kept a published change from some nodes, because any update delivers it. */

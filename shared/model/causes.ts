@@ -504,7 +504,7 @@ export const causes = {
   },
   FROZEN: {
     meaning: 'its profile freezes it',
-    remedy: step('EDIT_PROFILES', 'When the node is to be updated again, remove defer from its profile'),
+    remedy: step('EDIT_PROFILES', 'To update the node again, revert the edit that deferred it'),
     rollout: 'SKIP',
     isWithdrawn: true,
   },

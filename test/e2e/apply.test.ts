@@ -33,12 +33,15 @@ async function startSite(flags = ['--publish'], settings: Settings = {}) {
 }
 
 /** A node's hook waits while its disk has the file `hold`, and fails if its motd says so. */
-async function startNodes(site: KeySite, count: number): Promise<Machine[]> {
+async function startNode(site: KeySite, name: string): Promise<Machine> {
   const activate = `cd $SLIPWAY_CONFIG_DIR; while [ -e ../hold ]; do touch ../held; sleep 0.1; done; ! grep bad motd`;
   const settings = { hooks: { activate, rollback: 'true', timeout: '10m' } };
-  const names = Array.from({ length: count }, (_, index) => `n${index + 1}.test`);
+  return await (await Machine.prepare(site, name, settings)).start();
+}
+
+async function startNodes(site: KeySite, count: number): Promise<Machine[]> {
   const machines: Machine[] = [];
-  for (const name of names) machines.push(await (await Machine.prepare(site, name, settings)).start());
+  for (let number = 1; number <= count; number++) machines.push(await startNode(site, `n${number}.test`));
   return machines;
 }
 
@@ -198,7 +201,7 @@ test('--undo withdraws every change since the content worked, and --undo-on-fail
   admin.write({ 'nodes.csv': rows('web', 'web', 'web') });
   const failed = await admin.apply();
   expect(failed).toMatchObject({ code: 1, undoRevision: first });
-  expect(failed.text).toMatch(/2 nodes would also receive an earlier change, in:\n.*motd\n/);
+  expect(failed.text).toMatch(/2 nodes would also receive what remains of an earlier change, in:\n.*motd\n/);
 
   const undo = await admin.apply('--undo', failed.undoChange.slice(0, 8));
   expect(undo).toMatchObject({ code: 0, revision: first, published: true });
@@ -206,6 +209,10 @@ test('--undo withdraws every change since the content worked, and --undo-on-fail
     expect(undo.text).toContain(`  ${change.slice(0, 8)}  revision ${revision.slice(0, 8)}, by eve\n`);
   expect(motds(machines)).toEqual(['first', 'first']);
   await becomeWell(site);
+  expect(await admin.cli(['apply', '--yes', '--undo', undo.change])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('it is itself the undo of change'),
+  });
 
   admin.write({ 'templates/motd': 'bad again' });
   const undone = await admin.apply('--undo-on-failure');
@@ -215,11 +222,34 @@ test('--undo withdraws every change since the content worked, and --undo-on-fail
     continueCommand: '',
     undo: { change: undone.undoneBy, revision: first },
   });
-  expect(undone.text).toContain(`goes back to revision ${first.slice(0, 8)}.`);
+  expect(undone.text).toContain(`goes back to revision ${first.slice(0, 8)},`);
   expect(undone.text).not.toMatch(/slipway apply|still receive|rollout resume/);
   expect((await admin.history()).slice(0, 2)).toEqual([first, undone.revision]);
   expect(motds(machines)).toEqual(['first', 'first']);
   await becomeWell(site);
+});
+
+test('every view warns of content that has failed only on a new machine', {
+  tags: 'extended',
+  timeout,
+}, async () => {
+  const { site, admin } = await startWellSite();
+  admin.write({ 'templates/motd': 'bad', 'nodes.csv': rows('web', 'web', 'web') });
+  await admin.apply('--match', 'none');
+  await startNode(site, 'n3.test');
+  const views = [
+    ['why', 'n1.test'],
+    ['plan'],
+    ['update', '--all', '--dry-run'],
+    ['apply', admin.checkout, '--dry-run'],
+  ];
+  for (const view of views)
+    await eventually(`the warning of ${view[0]}`, async () => {
+      const { out, err } = await admin.cli(view);
+      return /has failed.* on n3\.test/.test(out + err);
+    });
+  admin.write({ 'templates/motd': 'second' });
+  expect((await admin.apply('--dry-run')).text).not.toContain('has failed');
 });
 
 test('a frozen node keeps its files, and stops no rollout', { tags: 'extended', timeout }, async () => {
@@ -239,6 +269,16 @@ test('a frozen node keeps its files, and stops no rollout', { tags: 'extended', 
   for (const text of [later.text, plan]) expect(text).toMatch(/1 node frozen.*\n.*until the audit/);
   expect(plan).not.toContain('stops a rollout');
   expect(JSON.parse(await admin.run('update', '--all', '--json'))).toMatchObject({ leftOut: { frozen: 1 } });
+
+  admin.write({ 'profiles.yaml': profiles, 'templates/motd': 'bad' });
+  const unfreeze = await admin.apply();
+  expect(unfreeze).toMatchObject({ code: 1, results: [{ identity: 'n1.test', result: 'FAILED' }] });
+  expect(unfreeze.text).toContain('1 node would no longer be frozen:\n    n1.test\n');
+  expect(await admin.apply('--undo', unfreeze.undoChange)).toMatchObject({
+    code: 0,
+    revision: later.revision,
+  });
+  expect(motds(machines)).toEqual(['first', 'third']);
 });
 
 test('a secret neither hides a broken template nor makes a good revision look bad', {

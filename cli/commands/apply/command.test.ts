@@ -151,7 +151,7 @@ Compared with what the nodes have:
 
 Planned 10 nodes: 2 would change, 1 frozen, 7 unchanged.
 
-1 node would also receive an earlier change, in:
+1 node would also receive what remains of an earlier change, in:
   /etc/motd
     web-1
 
@@ -168,7 +168,7 @@ Planned 10 nodes: 2 would change, 1 frozen, 7 unchanged.
 The update runs the hooks of: nginx (1 node).
 New, waiting and reprovisioned machines receive the revision at once, whatever
 the filters are.
-The filters leave out 1 node (web-2). To update them later, apply again.
+The filters leave out 1 node (web-2). Apply again to complete the change.
 If the new content fails and stops the rollout, the site goes back to revision
 aaaaaaaa, provided that this is safe.
 Dry run: the command would publish revision bbbbbbbb at site lab and update 2 nodes.
@@ -209,6 +209,21 @@ Dry run: the command would publish revision bbbbbbbb at site lab and update 2 no
     expect(out).toContain('withdraws 1 change:\n  badc0de0  revision aaaaaaaa, commit abc123, by eve\n');
     expect(out).toContain('does not cover 1 configured node (PROFILE_LOST):\n    new-1\n');
     expect(calls.ApplyChange).toMatchObject([{ commit: 'def456', options: { undo: 'badc0de0-1' } }]);
+  });
+
+  it('names the nodes that it freezes, and those whose freeze it ends', async () => {
+    const frozen = { identity: 'db-1', result: DEFERRED, leftOutReason: 'FROZEN', reason: 'DEFERRED' };
+    const { apply } = setUp({
+      PlanChange: () =>
+        page({
+          plan: { nodes: [frozen, { ...web, unfrozen: true }] },
+          broken: [{ identity: 'db-1', reason: 'DEFERRED' }],
+        }),
+    });
+    const { code, out } = await apply(['--dry-run']);
+    expect(code).toBe(1);
+    expect(out).toContain('1 node would no longer be frozen:\n    web-1\n');
+    expect(out).toContain('The revision freezes 1 configured node:\n    db-1\n');
   });
 
   it('asks again if a missing secret has appeared, and prints one document', async () => {

@@ -49,7 +49,8 @@ export async function followChange(
   const unstarted = { ...unstartedDocument('update', flags, []), leftOut, ...summary };
   if (change.stopReason !== '') {
     const document = { ...unstarted, untouched: review.selected, stopped: change.stopMessage };
-    return { document, error: new CommandError(printable(change.stopMessage) + currentNote(change, flags)) };
+    const notes = change.stopReason === 'OPERATOR' ? currentNote(change, flags) : [];
+    return { document, error: new CommandError([printable(change.stopMessage), ...notes].join('\n')) };
   }
   if (!review.plan.updatesEnabled) return { document: unstarted };
   terminal.err(leftOutText(leftOut));
@@ -80,6 +81,8 @@ async function followRollout(change: Change, interrupt: AbortSignal, context: Co
   const report = await showProgress(call, rolloutOf(change, flags), options, terminal);
   const { undoneBy, undoDeclined } = await runner.untilEnded(change, interrupt);
   const summary = await showSummary(call, report, options, { isUndone: undoneBy !== '', undoDeclined });
+  if (report.isInterrupted && undoneBy === '' && report.rollout.failed === 0)
+    for (const line of currentNote(change, flags)) writerOf(context)(`${line}\n`);
   const document = { ...summary, undoneBy: undoneBy || undefined, undoDeclined: undoDeclined || undefined };
   if (undoneBy === '' && undoDeclined === '') return { document, error: endErrorOf(report.rollout) };
 
@@ -118,9 +121,9 @@ async function followUndo(id: string, leave: AbortSignal, context: Context): Pro
 }
 
 /** New machines receive a published revision even if its change was stopped. */
-function currentNote({ id, published, previousRevision, undoes, stopReason }: Change, flags: Flags): string {
-  if (stopReason !== 'OPERATOR' || !published || previousRevision === '' || undoes !== '') return '';
-  return `\nThe revision is current. To undo the change, run: ${undoCommand({ undoChange: id }, flags)}`;
+function currentNote({ id, published, previousRevision, undoes }: Change, flags: Flags): string[] {
+  if (id === '' || !published || previousRevision === '' || undoes !== '') return [];
+  return ['The revision is current. To undo the change, run:', `  ${undoCommand({ undoChange: id }, flags)}`];
 }
 
 function changeText({ id, revision, published }: Change): string {

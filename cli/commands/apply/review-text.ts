@@ -36,6 +36,7 @@ export function reviewText(review: Review, isFull: boolean, view: View): string 
     ...earlierLists(review),
     ...admittedLists(review),
     ...bootingLists(review),
+    ...unfrozenLists(review),
     ...brokenLists(review),
   ];
   const sections = [
@@ -102,7 +103,7 @@ function earlierLists(review: Review): NodeList[] {
   // Without a publication, the plan shows nothing but earlier changes.
   if (!review.proposal.publishes) return [];
   const nodes = selectedPlans(review).filter(({ earlierPaths }) => earlierPaths.length > 0);
-  const title = `${count(nodes.length, 'node')} would also receive an earlier change, in:`;
+  const title = `${count(nodes.length, 'node')} would also receive what remains of an earlier change, in:`;
   return [listOf(title, nodes, ({ earlierPaths }) => earlierPaths)];
 }
 
@@ -125,15 +126,23 @@ function bootingLists({ booting }: Review): NodeList[] {
   return [{ title, style: 'busy', names: booting }];
 }
 
-function brokenLists({ broken, proposal }: Review): NodeList[] {
+function unfrozenLists({ plan }: Review): NodeList[] {
+  const names = plan.nodes.filter(({ unfrozen }) => unfrozen).map(({ identity }) => identity);
+  return [{ title: `${count(names.length, 'node')} would no longer be frozen:`, style: 'bad', names }];
+}
+
+function brokenLists({ broken, proposal, plan }: Review): NodeList[] {
+  const frozen = new Set(
+    plan.nodes.filter(({ leftOutReason }) => leftOutReason === 'FROZEN').map(({ identity }) => identity),
+  );
   const subject = proposal.undo === undefined ? 'The revision breaks' : 'The earlier revision does not cover';
   return [...new Set(broken.map(({ reason }) => reason))].map((reason) => {
     const names = broken.filter((node) => node.reason === reason).map(({ identity }) => identity);
-    return {
-      title: `${subject} ${count(names.length, 'configured node')} (${printable(reason)}):`,
-      style: 'bad',
-      names,
-    };
+    const nodes = count(names.length, 'configured node');
+    const title = names.every((name) => frozen.has(name))
+      ? `The revision freezes ${nodes}:`
+      : `${subject} ${nodes} (${printable(reason)}):`;
+    return { title, style: 'bad', names };
   });
 }
 
@@ -171,6 +180,9 @@ function consequences(review: Review): string[] {
       ? scopeNotes(review)
       : ['Updates need node_keys, which is off. Use "slipway reprovision" afterwards.']),
     ...(review.options.undoOnFailure ? [undoNote(review)] : []),
+    ...(proposal.undo && proposal.publishes
+      ? ['Revert the commit too, or the next apply brings the change back.']
+      : []),
   ];
 }
 
@@ -193,14 +205,15 @@ function scopeNotes({ outOfScope, options, proposal, hasFilter }: Review): strin
   if (proposal.undo !== undefined)
     return [`The undo leaves out ${nodes} that an ordinary apply would update.`];
   return [
-    `${hasFilter ? 'The filters leave' : '--from leaves'} out ${nodes}. To update them later, apply again.`,
+    `${hasFilter ? 'The filters leave' : '--from leaves'} out ${nodes}. Apply again to complete the change.`,
   ];
 }
 
 function undoNote({ proposal }: Review): string {
   const { id, currentId } = proposal.response;
   if (currentId === '') return 'A failure cannot be undone, because this is the first revision.';
-  if (currentId === id) return 'A failure cannot be undone, because this change publishes nothing new.';
+  if (currentId === id)
+    return 'A failure is not undone automatically, because this change publishes nothing new.';
   return `If the new content fails and stops the rollout, the site goes back to revision ${printable(shortRevision(currentId))}, provided that this is safe.`;
 }
 

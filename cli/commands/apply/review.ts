@@ -92,14 +92,12 @@ export async function warnAboutReview(review: Review, { provisioner, terminal }:
   const failed = namesOf(nodes.filter((node) => node.repeatsFailure && !selected.has(node.identity)));
   warnAbout('the same content has already failed on', failed, terminal);
   if (selected.size === 0) return;
-  if (review.hasFilter) {
-    const plan = { nodes: nodes.filter(({ identity }) => selected.has(identity)) };
-    const others = await failedElsewhere(planApiOf(provisioner), plan);
-    warnAboutFailuresElsewhere(
-      others.filter((identity) => !failed.includes(identity)),
-      terminal,
-    );
-  }
+  const plan = { nodes: nodes.filter(({ identity }) => selected.has(identity)) };
+  const others = await failedElsewhere(planApiOf(provisioner), plan, review.hasFilter);
+  warnAboutFailuresElsewhere(
+    others.filter((identity) => !failed.includes(identity)),
+    terminal,
+  );
   if (!review.status.profiles?.publication?.whyNone) await warnAboutObstacle(provisioner, terminal, true);
 }
 

@@ -2,6 +2,8 @@
 
 import type { Command } from 'commander';
 import {
+  FleetServiceService,
+  type ListNodeRecordsRequest,
   RestartNodeResponse,
   ShutdownNodeResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
@@ -12,7 +14,10 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { defaultPorts, tryNormaliseAddress } from '../../../shared/net/typed-address.js';
 import { UsageError } from '../../command-error.js';
-import { withFleet, withProvisioner } from '../../connection/connect.js';
+import { confirm } from '../../confirm.js';
+import { type Connection, withFleet, withProvisioner } from '../../connection/connect.js';
+import { extraTimeoutMs } from '../../connection/extra.js';
+import { isFrozen } from '../../connection/names.js';
 import { warnAboutObstacle } from '../../connection/obstacle.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import type { OperationName } from '../../presentation/describe/rollouts.js';
@@ -64,6 +69,7 @@ export function defineProvision(command: Command, terminal: Terminal, args: read
 export function defineReprovision(command: Command, terminal: Terminal, args: readonly string[]): void {
   defineOperation('reprovision', command, terminal, args, async (identity, options) => {
     const response = await withProvisioner(options, terminal, async (connection) => {
+      await askIfFrozen(connection, identity, terminal);
       const accepted = await connection.call(connection.client.reprovisionHost, {
         identity,
         address: options.address ?? '',
@@ -79,6 +85,21 @@ export function defineReprovision(command: Command, terminal: Terminal, args: re
       terminal,
     );
   });
+}
+
+/** Without a terminal it only warns, because a script cannot answer. */
+async function askIfFrozen(
+  { call }: Connection<unknown>,
+  identity: string,
+  terminal: Terminal,
+): Promise<void> {
+  const listNodeRecords = (request: ListNodeRecordsRequest) =>
+    call(FleetServiceService.listNodeRecords, request, extraTimeoutMs);
+  if (!(await isFrozen({ listNodeRecords }, identity))) return;
+  terminal.err(
+    `warning: ${identity} is frozen. It will stay in provisioning mode,\nwithout renewals, until the freeze ends.\n`,
+  );
+  if (terminal.ask !== undefined) await confirm(`reprovision ${identity}`, terminal);
 }
 
 export function defineRestart(command: Command, terminal: Terminal, args: readonly string[]): void {

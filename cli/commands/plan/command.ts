@@ -75,7 +75,7 @@ async function showPlan(identity: string | undefined, options: Options, terminal
     const layout = {
       full: options.full === true,
       selection: selectionOf(identity, options).concat(flags),
-      failedElsewhere: isPartial ? await failedElsewhere(api, plan) : [],
+      failedElsewhere: await failedElsewhere(api, plan, isPartial),
       isPaused: status?.pause?.paused,
       isPublishing,
     };

@@ -44,6 +44,8 @@ export function toWireNodePlan(plan: PlanPage['nodes'][number]): NodePlan {
     changed: [...changed],
     removed: [...removed],
     earlierPaths: rest.earlierPaths ?? [],
+    unfrozen: rest.unfrozen ?? false,
+    failedOn: [...(rest.failedOn ?? [])],
     profile,
     modifiedPaths: [...(rest.modifiedPaths ?? [])],
     modifiedCount: rest.modifiedCount || undefined,

@@ -58,7 +58,9 @@ export async function decideUndo(
     const hasWorked =
       failure.failureCause === 'AGENT_FELL_BACK' ? await isUndoTarget() : isInstalled || isFrozen;
     if (!hasWorked)
-      return { declined: `${earlier} has not worked on ${record.identity} with today's secrets and facts` };
+      return {
+        declined: `${earlier} has not worked on ${record.identity} with today's secrets and facts, so check those too`,
+      };
   }
   return { target: replaced };
 }

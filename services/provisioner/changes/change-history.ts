@@ -79,7 +79,13 @@ export function findChange({ changes }: ChangeHistory, typed: string): ListedCha
     ({ revision, publication }) => publication === 'NEW' && revision.startsWith(prefix),
   );
   const [found] = [...byId, ...byRevision];
-  if (found === undefined || prefix.length < minPrefixLength)
+  if (prefix.length < minPrefixLength)
+    throw new ControlError(
+      'NOT_FOUND',
+      'CHANGE_NOT_FOUND',
+      `there is no change ${quote(typed)}, because an ID has at least ${minPrefixLength} characters; ${advice}`,
+    );
+  if (found === undefined)
     throw new ControlError('NOT_FOUND', 'CHANGE_NOT_FOUND', `there is no change ${quote(typed)}; ${advice}`);
   if (
     byId.length > 1 ||

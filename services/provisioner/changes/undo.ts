@@ -15,7 +15,10 @@ import { changeIdOf, type Publication } from './revisions/revision-store.js';
 
 export type UndoTarget = { readonly target: Publication } | { readonly whyNone: string };
 
-type Undoable = Pick<ListedChange, 'id' | 'revision' | 'publication' | 'startedAt'>;
+type Undoable = Pick<
+  ListedChange,
+  'id' | 'revision' | 'publication' | 'startedAt' | 'undo' | 'previousRevision'
+>;
 
 export interface Withdrawal {
   /** Newest first. */
@@ -45,17 +48,12 @@ export class UndoFinder {
   /** Returns the latest revision before the change that has worked on its failed nodes, or that has not failed if it has none. */
   async find(history: ChangeHistory, change: Undoable): Promise<UndoTarget> {
     const failed = await this.failedWith(change.revision);
-    const earlier = publicationsBefore(history, change);
-    if (failed.length === 0) {
-      if (change.publication !== 'NEW') return { whyNone: 'it published no new revision' };
-      const target = earlier.find((each) => !hasFailed(history, each));
-      return target ? { target } : { whyNone: 'every earlier revision has failed, or none is stored' };
-    }
+    if (failed.length === 0) return targetWithoutFailures(history, change);
     const runs = failed.map(({ failure }) => failure.runId);
     const inUse = this.#context.rolloutSite.revision();
     const key = JSON.stringify([history.version, inUse, change.id, runs]);
     const records = failed.map(({ record }) => record);
-    const search = this.#searches.get(key) ?? this.#search(history, change, earlier, records);
+    const search = this.#searches.get(key) ?? this.#search(history, change, records);
     this.#searches.set(key, search);
     search.catch(() => this.#searches.delete(key));
     const found = await search;
@@ -65,12 +63,7 @@ export class UndoFinder {
     return await this.find(history, change);
   }
 
-  async #search(
-    history: ChangeHistory,
-    change: Undoable,
-    earlier: readonly Publication[],
-    nodes: readonly NodeRecord[],
-  ): Promise<UndoTarget> {
+  async #search(history: ChangeHistory, change: Undoable, nodes: readonly NodeRecord[]): Promise<UndoTarget> {
     const working = await this.#workingContent(history, nodes);
     const own = history.publications.find(({ id }) => id === change.revision);
     if (own && (await this.#workedOn(own, nodes, working)).length === nodes.length)
@@ -79,7 +72,7 @@ export class UndoFinder {
       };
     // The nodes can be on different revisions, and only the last one that has worked on each is known.
     const covered = new Set<NodeRecord>();
-    for (const target of earlier) {
+    for (const target of publicationsBefore(history, change)) {
       const worked = await this.#workedOn(target, nodes, working);
       for (const record of worked) covered.add(record);
       if (worked.length === nodes.length) return { target };
@@ -139,6 +132,21 @@ export function withdrawalTo({ publications, changes }: ChangeHistory, target: P
 /** Returns the message for a change that cannot be undone. */
 export function noUndoMessage({ id }: ListedChange, why: string): string {
   return `cannot undo change ${shortChange(id)}: ${why}. To choose a revision yourself, see "slipway profiles history"`;
+}
+
+function targetWithoutFailures(history: ChangeHistory, change: Undoable): UndoTarget {
+  const { revision, publication, undo, previousRevision } = change;
+  if (publication !== 'NEW') {
+    const own = history.publications.find(({ id }) => id === revision);
+    const origin = own === undefined ? '' : `; change ${shortChange(changeIdOf(own))} published that one`;
+    return { whyNone: `it published no new revision${origin}` };
+  }
+  if (previousRevision === '') return { whyNone: 'no earlier revision is stored' };
+  // The admin may have meant the change that it undid, and going back further would withdraw work that is good.
+  if (undo !== undefined)
+    return { whyNone: `it is itself the undo of change ${shortChange(undo.of)}, and has failed on no node` };
+  const target = publicationsBefore(history, change).find((each) => !hasFailed(history, each));
+  return target ? { target } : { whyNone: 'every earlier revision has failed, or none is stored' };
 }
 
 /** Returns the publications of other revisions before the change, newest first. */

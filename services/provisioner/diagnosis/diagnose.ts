@@ -10,7 +10,7 @@ import { describeConflict, replacementOf } from './machines.js';
 import { type FindingCode, findingCodes, rules } from './rules.js';
 import type { Occurrence, SiteState, Subject } from './subject.js';
 
-export type NodeDiagnosis = Diagnosis<FindingCode> & Pick<SiteState, 'traits'>;
+export type NodeDiagnosis = Diagnosis<FindingCode> & Pick<SiteState, 'traits' | 'failedProfiles'>;
 
 /** Diagnoses records with the site's state at one moment. */
 export type Diagnose = (record: NodeRecord) => NodeDiagnosis;
@@ -47,7 +47,7 @@ export function diagnose(record: NodeRecord, site: SiteState, now: number): Node
     }
   }
   const findings = found.map((each) => findingOf(each, found, subject));
-  return { health, findings, condition, traits: site.traits };
+  return { health, findings, condition, traits: site.traits, failedProfiles: site.failedProfiles };
 }
 
 function findingOf(own: Found, all: readonly Found[], subject: Subject): Finding<FindingCode> {

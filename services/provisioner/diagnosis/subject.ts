@@ -30,7 +30,7 @@ export interface SiteState {
   /** The newest update that each node has missed. */
   readonly missedUpdates: ReadonlyMap<string, AbsentUpdate>;
   /** By profile: up to two nodes on which its current content has failed. */
-  readonly failedProfiles?: ReadonlyMap<string, readonly string[]>;
+  readonly failedProfiles?: ReadonlyMap<string, readonly string[]> | undefined;
   /** Returns the ID of a running update that has yet to reach the node. */
   queuedIn(identity: string): string | undefined;
   /** Returns true if the node's inputs have changed since its stored assessment. */

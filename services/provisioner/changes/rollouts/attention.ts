@@ -134,7 +134,7 @@ function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
   const declined =
     undoDeclined === undefined ? '' : `The change was not undone automatically: ${undoDeclined}. `;
   if (servesFailedProfile)
-    return `${declined}Fix or revert the profile${undoAdvice(rollout)}, or repair the failed nodes and update them. ${failures}`;
+    return `${declined}${undoAdvice(rollout)}, or repair the failed nodes and update them. ${failures}`;
   if (!needsFollowUp) return undefined;
   if (!canResume)
     return `The profiles have changed since rollout ${id}. Run "slipway plan", which shows what is left to do`;
@@ -144,13 +144,13 @@ function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
 }
 
 function undoAdvice({ undoChange, undoRevision, undoFailedOn }: RolloutFailure): string {
-  if (undoRevision === undefined) return '';
+  if (undoRevision === undefined) return 'Fix or revert the profile or its secrets';
   const flag =
     undoChange === undefined
       ? `--revision ${shortRevision(undoRevision)}`
       : `--undo ${shortChange(undoChange)}`;
   const caution = undoFailedOn === undefined ? '' : ` (the earlier revision has failed on ${undoFailedOn})`;
-  return ` with "slipway apply ${flag}"${caution}`;
+  return `Undo the change with "slipway apply ${flag}"${caution}, fix the profile`;
 }
 
 function sample<T>(items: readonly T[]): T[] {

@@ -60,5 +60,7 @@ export function isUntried({ operation, proven = [] }: Rollout, profile: string):
 
 /** @param planned undefined if the rollout has no planned profile for the node */
 export function profileOf(planned: string | undefined, record: NodeRecord | undefined): string {
-  return planned ?? record?.assessment?.inputs?.profile ?? record?.profile ?? '';
+  // An update that began before a freeze still delivers the node's own profile.
+  const assessed = record?.assessment?.isFrozen ? undefined : record?.assessment?.inputs?.profile;
+  return planned ?? assessed ?? record?.profile ?? '';
 }

@@ -208,11 +208,11 @@ export class Planner {
     signal: AbortSignal,
     pageTimeout: AbortSignal = new AbortController().signal,
   ): Promise<Share> {
-    const { config, trust, site, clock } = this.#options;
+    const { config, trust, site, candidate, clock } = this.#options;
     const authorities = (await trust.enrolment.issuer?.authorities()) ?? {};
     const diagnose = await site.current();
     const updatesEnabled = config.node_keys !== 'off';
-    const context = { diagnose, authorities, force, updatesEnabled };
+    const context = { diagnose, authorities, force, updatesEnabled, isCandidate: candidate !== undefined };
     const evaluation: PlanEvaluation = {
       authorities,
       allowRemoval,
@@ -287,7 +287,9 @@ export class Planner {
       record.state === 'CONFIRMED' || record.state === 'AWAITING_CONFIRMATION' || isDelivering;
     if (candidate === undefined || !isConfigured) return verdict;
     const brokenBy = await candidate.whyBroken(record, verdict, evaluation);
-    return { ...verdict, brokenBy, earlierPaths: await candidate.earlierPaths(record, verdict, evaluation) };
+    const earlierPaths = await candidate.earlierPaths(record, verdict, evaluation);
+    const unfrozen = record.assessment?.isFrozen === true && !verdict.isFrozen;
+    return { ...verdict, brokenBy, earlierPaths, unfrozen };
   }
 }
 

@@ -60,6 +60,8 @@ export type Verdict = Partial<PathChanges> & {
   readonly brokenBy?: string | undefined;
   /** For a candidate: the paths that the revision in use would change too. */
   readonly earlierPaths?: string[] | undefined;
+  /** For a candidate: true if it ends the node's freeze. */
+  readonly unfrozen?: boolean;
 };
 
 /** A node's entry in a plan. */
@@ -73,6 +75,8 @@ export type NodePlan = Verdict & {
   readonly advice: string;
   readonly findings: readonly Finding[];
   readonly repeatsFailure: boolean;
+  /** Other machines on which the content of the node's profile has failed. */
+  readonly failedOn?: readonly string[] | undefined;
   /** Only in the plan of a change. Undefined for the confirmed nodes that its review lists. */
   readonly stage?: Stage | undefined;
 };
@@ -193,6 +197,8 @@ export interface PlanContext {
   readonly authorities: Authorities;
   readonly force: boolean | undefined;
   readonly updatesEnabled: boolean;
+  /** True if the planned revision is not in use, so that its content is untried. */
+  readonly isCandidate?: boolean;
   /** Unix milliseconds. */
   readonly now: number;
 }
@@ -215,6 +221,8 @@ export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanC
   const hasFailed = findings.some(({ code }) => failedUpdateCodes.includes(code));
   const wouldSendSameContent =
     compared.supersedes === undefined && compared.result !== 'UNCHANGED' && !compared.isFrozen;
+  const mayRepeatOthers = compared.result === 'CHANGED' && !context.isCandidate;
+  const failed = mayRepeatOthers ? diagnosis.failedProfiles?.get(compared.profile ?? '') : undefined;
   return {
     identity: record.identity,
     ...verdict,
@@ -227,6 +235,7 @@ export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanC
     }),
     findings,
     repeatsFailure: hasFailed && wouldSendSameContent,
+    failedOn: failed?.filter((each) => each !== record.identity),
   };
 }
 

@@ -59,6 +59,12 @@ describe('a failed change with --undo-on-failure', () => {
     await expectKept(scene, id, { declined: /operator has stopped/, advised: firstRevision });
   });
 
+  test('is not undone below --max-failures', async () => {
+    const scene = await Scene.open({ nodes });
+    const id = await apply(scene, { web: 'web 1 fails on web2' }, { undoOnFailure, maxFailures: 2 });
+    await expectKept(scene, id, { declined: /--max-failures/, advised: firstRevision });
+  });
+
   test('is not undone after a restore', async () => {
     const scene = await Scene.open({ nodes });
     const id = await apply(scene, badWeb, { undoOnFailure });
@@ -123,6 +129,17 @@ test('no undo is advised while the secret that has failed is being replaced', as
   await scene.simulation.advance(30_000);
   scene.setSecret('secret 2');
   expect(await scene.admin.checkAdvice()).toEqual(new Map());
+});
+
+test('a running update still counts as the first node after its node is frozen', async () => {
+  const scene = await Scene.open({ nodes, restartDelayMs: () => 20_000 });
+  await apply(scene, { web: 'web 1' }, { filter: { selection: { match: 'web1' }, names: ['web1'] } });
+  await scene.simulation.advance(2_000);
+  await apply(scene, { frozen: ['web1'] }, { batchSize: 1 });
+  await scene.simulation.advance(10_000);
+  expect([...scene.observer.updates.values()].map(({ identity }) => identity)).toEqual(['web1']);
+  await scene.settle();
+  expect(configsOf(scene)).toEqual(['db 0', 'web 1', 'web 1']);
 });
 
 test('a change that is stopped before its rollout exists updates no node', async () => {

@@ -129,6 +129,10 @@ export interface NodePlan {
    * reached the node. Sorted.
    */
   earlierPaths: string[];
+  /** In a candidate's plan: true if the current revision freezes the node, and the candidate does not. */
+  unfrozen: boolean;
+  /** Unless the plan is a candidate's: some other nodes or new machines on which the profile's content has failed. */
+  failedOn: string[];
 }
 
 /**
@@ -239,6 +243,8 @@ function createBaseNodePlan(): NodePlan {
     findings: [],
     repeatsFailure: false,
     earlierPaths: [],
+    unfrozen: false,
+    failedOn: [],
   };
 }
 
@@ -306,6 +312,12 @@ export const NodePlan: MessageFns<NodePlan> = {
     }
     for (const v of message.earlierPaths ?? []) {
       writer.uint32(170).string(v!);
+    }
+    if (message.unfrozen !== undefined && message.unfrozen !== false) {
+      writer.uint32(176).bool(message.unfrozen);
+    }
+    for (const v of message.failedOn ?? []) {
+      writer.uint32(186).string(v!);
     }
     return writer;
   },
@@ -491,6 +503,22 @@ export const NodePlan: MessageFns<NodePlan> = {
             message.earlierPaths.push(reader.string());
             continue;
           }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.unfrozen = reader.bool();
+            continue;
+          }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.failedOn.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -533,6 +561,8 @@ export const NodePlan: MessageFns<NodePlan> = {
     message.findings = object.findings?.map((e) => Finding.fromPartial(e)) || [];
     message.repeatsFailure = object.repeatsFailure ?? false;
     message.earlierPaths = object.earlierPaths?.map((e) => e) || [];
+    message.unfrozen = object.unfrozen ?? false;
+    message.failedOn = object.failedOn?.map((e) => e) || [];
     return message;
   },
 };

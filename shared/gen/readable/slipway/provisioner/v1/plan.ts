@@ -112,6 +112,10 @@ export interface NodePlan {
    * reached the node. Sorted.
    */
   earlierPaths: string[];
+  /** In a candidate's plan: true if the current revision freezes the node, and the candidate does not. */
+  unfrozen: boolean;
+  /** Unless the plan is a candidate's: some other nodes or new machines on which the profile's content has failed. */
+  failedOn: string[];
 }
 
 /**
