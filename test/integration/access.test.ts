@@ -53,6 +53,7 @@ const operatorService = 'slipway.provisioner.v1.OperatorService';
 const inspection = 'slipway.provisioner.v1.InspectionService';
 const peers = 'slipway.provisioner.v1.PeerService';
 const revisions = 'slipway.provisioner.v1.RevisionService';
+const changes = 'slipway.provisioner.v1.ChangeService';
 const plans = 'slipway.provisioner.v1.PlanService';
 const provisioner = 'slipway.provisioner.v1.ProvisionerService';
 const rollouts = 'slipway.provisioner.v1.RolloutService';
@@ -99,6 +100,12 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${revisions}/ProposeRevision`]: ['admin'],
   [`${revisions}/PlanCandidate`]: ['admin'],
   [`${revisions}/PublishRevision`]: ['admin'],
+  [`${changes}/ProposeUndo`]: ['admin'],
+  [`${changes}/PlanChange`]: ['admin'],
+  [`${changes}/ApplyChange`]: ['admin'],
+  [`${changes}/GetChange`]: readers,
+  [`${changes}/ListChanges`]: readers,
+  [`${changes}/StopChange`]: operators,
   'slipway.provisioner.v1.AuthorityService/GetAuthorities': readers,
   'slipway.provisioner.v1.AuthorityService/ApproveAuthorities': operators,
   'slipway.provisioner.v1.AuthorityService/ListServiceAuthorities': operators,

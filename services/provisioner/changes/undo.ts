@@ -66,14 +66,14 @@ export class UndoFinder {
   async #search(history: ChangeHistory, change: Undoable, nodes: readonly NodeRecord[]): Promise<UndoTarget> {
     const working = await this.#workingContent(history, nodes);
     const own = history.publications.find(({ id }) => id === change.revision);
-    if (own && (await this.#workedOn(own, nodes, working)).length === nodes.length)
+    if (own && (await this.#workedOn(history, own, nodes, working)).length === nodes.length)
       return {
         whyNone: `revision ${shortRevision(own.id)} has worked on the failed nodes before, so the cause is a secret, the nodes' facts or the nodes themselves`,
       };
     // The nodes can be on different revisions, and only the last one that has worked on each is known.
     const covered = new Set<NodeRecord>();
     for (const target of publicationsBefore(history, change)) {
-      const worked = await this.#workedOn(target, nodes, working);
+      const worked = await this.#workedOn(history, target, nodes, working);
       for (const record of worked) covered.add(record);
       if (worked.length === nodes.length) return { target };
       if (worked.length > 0 && covered.size === nodes.length && !hasFailed(history, target))
@@ -99,6 +99,7 @@ export class UndoFinder {
 
   /** Returns the nodes to which the revision gives content that has worked on them. */
   async #workedOn(
+    history: ChangeHistory,
     publication: Publication,
     nodes: readonly NodeRecord[],
     working: WorkingContent,
@@ -108,8 +109,9 @@ export class UndoFinder {
     const worked: NodeRecord[] = [];
     for (const record of nodes) {
       const { fingerprint, isInstalled, isFrozen } = await candidate.planner.evaluator.content(record);
-      // A revision that freezes the node leaves it with the content that it has.
-      const isRunning = (isInstalled || isFrozen) && currentFallback(record) === undefined;
+      // A freeze leaves the node with the content that it has, but says nothing about a revision that has failed elsewhere.
+      const isKept = isFrozen && !hasFailed(history, publication);
+      const isRunning = (isInstalled || isKept) && currentFallback(record) === undefined;
       const isWorkingRevision = workingRevision(record) === publication.id;
       if (isRunning || isWorkingRevision || isSameContent(fingerprint, working.get(record.identity)))
         worked.push(record);

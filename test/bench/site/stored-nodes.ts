@@ -73,7 +73,7 @@ async function provisionOriginal(site: Site): Promise<void> {
   await site.untilConfirmed(1);
   for (let update = 0; update < 2; update++) await site.slipway('update', original, '--force', '--yes');
   await site.until('a current node', 1, async () =>
-    (await site.slipway('fleet', '--verbose')).includes('current'),
+    (await site.slipway('fleet', '--json')).includes('CURRENT'),
   );
   await site.stopNodes(node);
   await site.stop('provisioner', 'SIGTERM');

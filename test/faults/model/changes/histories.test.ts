@@ -13,9 +13,14 @@ const gateSeeds = [6, 10, 13, 19, 36];
 const extendedSeeds = isGate ? range(1, 40).filter((seed) => !gateSeeds.includes(seed)) : [];
 const seeds = isGate ? gateSeeds : range(Number(CHANGE_FIRST_SEED), Number(CHANGE_SEEDS));
 const reached = new Map<number, ReadonlySet<Situation>>();
+/** A test can have only one simulation that publishes, so a later test repeats this seed. */
+const repeatedSeed = 13;
+let firstCalls: unknown;
 
 test.each(seeds)('changes keep their rules in the history of seed %i', async (seed) => {
-  reached.set(seed, (await playHistory(seed)).ledger.reached);
+  const { ledger, simulation } = await playHistory(seed);
+  reached.set(seed, ledger.reached);
+  if (seed === repeatedSeed) firstCalls = simulation.faults.calls;
 });
 
 test.runIf(isGate)('the histories reach every listed situation', () => {
@@ -23,9 +28,7 @@ test.runIf(isGate)('the histories reach every listed situation', () => {
 });
 
 test.runIf(isGate)('a seed has the same history each time', { tags: 'extended' }, async () => {
-  const first = await playHistory(1);
-  const second = await playHistory(1);
-  expect(second.simulation.faults.calls).toEqual(first.simulation.faults.calls);
+  expect((await playHistory(repeatedSeed)).simulation.faults.calls).toEqual(firstCalls);
 });
 
 test.for(extendedSeeds)(

@@ -10,7 +10,15 @@ export function checkUndoTarget(ledger: Ledger, change: Intent, target: Revision
     ledger
       .deliveriesTo(identity)
       .some(({ content, hook }) => hook?.hasPassed && content.config === revision[profileOf(identity)]);
-  const untried = failed.filter((identity) => !hasRun(target, identity));
+  const untried = failed.filter((identity) => !hasRun(target, identity) && !target.frozen.includes(identity));
+  const isKeptByFreeze = failed.some(
+    (identity) => !hasRun(target, identity) && target.frozen.includes(identity),
+  );
+  const targetId = ledger.publications.find(({ intent }) => intent.revision === target)?.intent.revisionId;
+  ledger.require(
+    !isKeptByFreeze || ledger.knownToFailWith(targetId ?? '', change).length === 0,
+    `the undo of ${nameOf(change)} goes back to a failed revision, only because that freezes a node`,
+  );
   // After filtered changes, the failed nodes can have files that no single revision gives them.
   const isPossible = ledger.publications.some(({ intent }) =>
     failed.every((identity) => ledger.onDisk(identity).config === intent.revision[profileOf(identity)]),
@@ -85,7 +93,7 @@ function obstacleOf(
   const failed = failedWith(change.revisionId);
   if (!change.options.undoOnFailure) return 'nobody asked for that';
   if (ledger.current !== change || replaced === undefined) return 'it is not the latest publication';
-  if (failed.length === 0) return 'no hook has failed';
+  if (ledger.failedWith(change.revisionId).length === 0) return 'no hook has failed';
   if ((change.stoppedAt ?? now) < now) return 'it was stopped';
   if (ledger.isDisturbedSince(now + 1, 'PAUSE')) return 'the site is paused';
   if (ledger.isDisturbedSince(change.at, 'RESTORE')) return 'the store was restored';
