@@ -248,6 +248,10 @@ test('every view warns of content that has failed only on a new machine', {
       const { out, err } = await admin.cli(view);
       return /has failed.* on n3\.test/.test(out + err);
     });
+  admin.write({ 'nodes.csv': rows('web', 'web', 'web', 'web') });
+  await eventually('the warning after an unrelated edit', async () =>
+    /has failed.* on n3\.test/.test((await admin.apply('--dry-run')).text),
+  );
   admin.write({ 'templates/motd': 'second' });
   expect((await admin.apply('--dry-run')).text).not.toContain('has failed');
 });

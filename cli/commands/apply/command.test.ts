@@ -168,7 +168,8 @@ Planned 10 nodes: 2 would change, 1 frozen, 7 unchanged.
 The update runs the hooks of: nginx (1 node).
 New, waiting and reprovisioned machines receive the revision at once, whatever
 the filters are.
-The filters leave out 1 node (web-2). Apply again to complete the change.
+The filters leave out 1 node (web-2). To complete the change, apply again
+without that limit.
 If the new content fails and stops the rollout, the site goes back to revision
 aaaaaaaa, provided that this is safe.
 Dry run: the command would publish revision bbbbbbbb at site lab and update 2 nodes.

@@ -21,6 +21,7 @@ import { leftOutText, noUpdateText } from '../../rollout/left-out.js';
 import { undoCommand } from '../../rollout/report.js';
 import { startedText, unstartedDocument, waitMsOf } from '../../rollout/start.js';
 import type { Review } from './review.js';
+import { revertAdvice } from './review-text.js';
 import type { Context, Flags } from './runner.js';
 import { StoredRunner } from './stored-runner.js';
 
@@ -105,7 +106,7 @@ async function followUndo(id: string, leave: AbortSignal, context: Context): Pro
   const write = writerOf(context);
   const undo = await new StoredRunner(call, flags).untilSelected(id, leave);
   const summary = { change: id, revision: undo.revision };
-  write(`Revision ${shortRevision(undo.revision)} is current again.\n`);
+  write(`Revision ${shortRevision(undo.revision)} is current again.\n${revertAdvice}\n`);
   if (undo.rollout === '') {
     if (undo.active) write('The undo continues. To see it, run: slipway rollout list\n');
     else if (undo.stopReason === '') write(noUpdateText(undo.leftOut));
@@ -121,8 +122,9 @@ async function followUndo(id: string, leave: AbortSignal, context: Context): Pro
 }
 
 /** New machines receive a published revision even if its change was stopped. */
-function currentNote({ id, published, previousRevision, undoes }: Change, flags: Flags): string[] {
-  if (id === '' || !published || previousRevision === '' || undoes !== '') return [];
+function currentNote(change: Change, flags: Flags): string[] {
+  const { id, published, revision, previousRevision, undoes } = change;
+  if (id === '' || !published || ['', revision].includes(previousRevision) || undoes !== '') return [];
   return ['The revision is current. To undo the change, run:', `  ${undoCommand({ undoChange: id }, flags)}`];
 }
 

@@ -27,6 +27,8 @@ interface NodeList {
   readonly names: readonly string[];
 }
 
+export const revertAdvice = 'Revert the commit too, or the next apply brings the change back.';
+
 const limits = { nodes: 10, paths: 10 };
 
 export function reviewText(review: Review, isFull: boolean, view: View): string {
@@ -180,9 +182,7 @@ function consequences(review: Review): string[] {
       ? scopeNotes(review)
       : ['Updates need node_keys, which is off. Use "slipway reprovision" afterwards.']),
     ...(review.options.undoOnFailure ? [undoNote(review)] : []),
-    ...(proposal.undo && proposal.publishes
-      ? ['Revert the commit too, or the next apply brings the change back.']
-      : []),
+    ...(proposal.undo && proposal.publishes ? [revertAdvice] : []),
   ];
 }
 
@@ -205,7 +205,7 @@ function scopeNotes({ outOfScope, options, proposal, hasFilter }: Review): strin
   if (proposal.undo !== undefined)
     return [`The undo leaves out ${nodes} that an ordinary apply would update.`];
   return [
-    `${hasFilter ? 'The filters leave' : '--from leaves'} out ${nodes}. Apply again to complete the change.`,
+    `${hasFilter ? 'The filters leave' : '--from leaves'} out ${nodes}. To complete the change, apply again without that limit.`,
   ];
 }
 

@@ -69,7 +69,7 @@ export function defineProvision(command: Command, terminal: Terminal, args: read
 export function defineReprovision(command: Command, terminal: Terminal, args: readonly string[]): void {
   defineOperation('reprovision', command, terminal, args, async (identity, options) => {
     const response = await withProvisioner(options, terminal, async (connection) => {
-      await askIfFrozen(connection, identity, terminal);
+      await askIfFrozen(connection, identity, options, terminal);
       const accepted = await connection.call(connection.client.reprovisionHost, {
         identity,
         address: options.address ?? '',
@@ -87,10 +87,11 @@ export function defineReprovision(command: Command, terminal: Terminal, args: re
   });
 }
 
-/** Without a terminal it only warns, because a script cannot answer. */
+/** With --yes or without a terminal it only warns, so that scripts keep working. */
 async function askIfFrozen(
   { call }: Connection<unknown>,
   identity: string,
+  { yes }: RolloutFlags,
   terminal: Terminal,
 ): Promise<void> {
   const listNodeRecords = (request: ListNodeRecordsRequest) =>
@@ -99,7 +100,7 @@ async function askIfFrozen(
   terminal.err(
     `warning: ${identity} is frozen. It will stay in provisioning mode,\nwithout renewals, until the freeze ends.\n`,
   );
-  if (terminal.ask !== undefined) await confirm(`reprovision ${identity}`, terminal);
+  if (terminal.ask !== undefined && !yes) await confirm(`reprovision ${identity}`, terminal);
 }
 
 export function defineRestart(command: Command, terminal: Terminal, args: readonly string[]): void {

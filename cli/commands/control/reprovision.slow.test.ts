@@ -11,10 +11,11 @@ test.each([
   { finding: 'FROZEN', answer: 'n', code: 1, isSent: false, isWarned: true },
   { finding: 'FROZEN', answer: 'y', code: 0, isSent: true, isWarned: true },
   { finding: 'FROZEN', answer: undefined, code: 0, isSent: true, isWarned: true },
+  { finding: 'FROZEN', answer: 'n', flags: ['--yes'], code: 0, isSent: true, isWarned: true },
   { finding: 'OUTDATED', answer: 'n', code: 0, isSent: true, isWarned: false },
 ])(
   'reprovisioning a node that is $finding, with the answer $answer',
-  async ({ finding, answer, ...expected }) => {
+  async ({ finding, answer, flags = [], ...expected }) => {
     let isSent = false;
     const reprovision = answering(() => {
       isSent = true;
@@ -29,7 +30,10 @@ test.each([
       fleet: { listNodeRecords: answering(() => ListNodeRecordsResponse.create({ records })).handler },
     });
     const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_PROVISIONER: address };
-    const { code, err } = await slipway(['reprovision', 'db-1'], { env, ...(answer && { answer }) });
+    const { code, err } = await slipway(['reprovision', 'db-1', ...flags], {
+      env,
+      ...(answer && { answer }),
+    });
     expect({ code, isSent, isWarned: err.includes('db-1 is frozen') }).toEqual(expected);
   },
 );

@@ -9,7 +9,7 @@ import type { ChangeContext } from './context.js';
 import { changeIdOf, type Publication } from './revisions/revision-store.js';
 import type { Rollout } from './rollouts/rollout.js';
 import { failureStop } from './rollouts/transitions.js';
-import type { UndoFinder } from './undo.js';
+import { hasFailed, type UndoFinder } from './undo.js';
 
 export type UndoDecision = { readonly target: Publication } | { readonly declined: string };
 
@@ -19,7 +19,7 @@ const failureStops: readonly string[] = ['FIRST_NODE_FAILED', 'MAX_FAILURES'];
 export function whyNotFailed({ isStopped }: Change, rollout: Rollout): string | undefined {
   const stop = rollout.state === 'FINISHED' ? failureStop(rollout) : rollout.stop;
   if (isStopped || stop?.reason === 'OPERATOR' || rollout.resumedBy !== '')
-    return 'an operator has stopped its rollout';
+    return 'an operator has stopped or resumed its rollout';
   if (stop === undefined) return 'its failures did not reach the limit of --max-failures';
   return failureStops.includes(stop.reason)
     ? undefined
@@ -46,6 +46,7 @@ export async function decideUndo(
   const [failedEarlier] = await finder.failedWith(replaced.id);
   if (failedEarlier !== undefined)
     return { declined: `${earlier} has failed on ${failedEarlier.record.identity}` };
+  if (hasFailed(history, replaced)) return { declined: `${earlier} has failed too` };
   const candidate = await context.publisher.open(replaced);
   if (candidate === undefined) return { declined: `${earlier} does not load` };
   const isUndoTarget = async () => {

@@ -1,37 +1,46 @@
+import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { readChanges } from './change-history.js';
 
 const revision = 'bbbbbbbbbbbbbbbb';
-const change = { id: 'c1', phase: 'ENDED', publication: 'NEW', revision, startedAt: 1, rollout: 'r1' };
+const change = { id: 'c1', phase: 'ENDED', publication: 'NEW', revision, startedAt: 1 };
 
-function rollout(id: string, startedAt: number, result: 'FAILED' | 'SUCCEEDED', content = revision) {
+function rollout(startedAt: number, identity: string, result: 'FAILED' | 'SUCCEEDED', content = revision) {
   const counts = { FAILED: 0, SUCCEEDED: 0, UNFINISHED: 0, [result]: 1 };
-  return { id, operation: 'UPDATE', state: 'FINISHED', revision: content, startedAt, counts };
+  const head = { id: randomUUID(), operation: 'UPDATE', state: 'FINISHED', revision: content };
+  return { ...head, startedAt, counts, results: [{ identity, result }] };
 }
 
+type Rollout = ReturnType<typeof rollout>;
+
 /** @param rollouts newest first */
-async function resultWith(rollouts: readonly object[], unresolved: readonly string[] = []) {
+async function resultWith(rollouts: readonly Rollout[], unresolved: readonly string[] = []) {
   const { changes } = await readChanges({
-    store: { list: async () => [change] },
+    store: { list: async () => [{ ...change, rollout: rollouts.at(-1)?.id }] },
     revisions: { history: async () => ({ publications: [] }) },
-    rolloutSite: { store: { list: async () => rollouts } },
+    rolloutSite: { store: { list: async () => rollouts, latestResults: ({ results }: Rollout) => results } },
     results: { failedUpdates: async () => unresolved.map((id) => ({ failure: { rollout: id } })) },
   } as unknown as Parameters<typeof readChanges>[0]);
   return changes[0]?.result;
 }
 
-const failure = rollout('r1', 2, 'FAILED');
+const failure = rollout(2, 'web1', 'FAILED');
 
-test('a change stops counting as failed once a later rollout of its content has succeeded', async () => {
+test('a change stops counting as failed once its content has succeeded on the failed node', async () => {
   expect(await resultWith([failure])).toBe('FAILED');
-  expect(await resultWith([rollout('r2', 3, 'SUCCEEDED'), failure])).toBe('SUCCEEDED');
+  expect(await resultWith([rollout(3, 'web1', 'SUCCEEDED'), failure])).toBe('SUCCEEDED');
 });
 
-test('a later success does not hide a node that still has the failure', async () => {
-  expect(await resultWith([rollout('r2', 3, 'SUCCEEDED'), failure], ['r1'])).toBe('FAILED');
+test('a later success on another node does not end a failure', async () => {
+  expect(await resultWith([rollout(3, 'db1', 'SUCCEEDED'), failure])).toBe('FAILED');
+});
+
+test('a failure that a node reports after its rollout has ended fails the change', async () => {
+  const own = rollout(2, 'web1', 'SUCCEEDED');
+  expect(await resultWith([own], [own.id])).toBe('FAILED');
 });
 
 test('an update with other secrets does not fail a change', async () => {
-  const later = rollout('r2', 3, 'FAILED', `${revision}-9f031498`);
-  expect(await resultWith([later, rollout('r1', 2, 'SUCCEEDED')], ['r2'])).toBe('SUCCEEDED');
+  const later = rollout(3, 'web1', 'FAILED', `${revision}-9f031498`);
+  expect(await resultWith([later, rollout(2, 'web1', 'SUCCEEDED')], [later.id])).toBe('SUCCEEDED');
 });

@@ -5,6 +5,7 @@ import { quote } from '../../../shared/text.js';
 import { ControlError } from '../operator/control-error.js';
 import { type Change, type ChangeResult, excerptOf } from './change.js';
 import type { ChangeContext } from './context.js';
+import { isRepaired } from './repairs.js';
 import { changeIdOf, type History, type Publication } from './revisions/revision-store.js';
 import { isActive, type Rollout } from './rollouts/rollout.js';
 
@@ -47,18 +48,18 @@ export async function readChanges({
     ({ operation, state }) => operation === 'UPDATE' && state !== 'HIDDEN',
   );
   const failing = new Set((await results.failedUpdates()).map(({ failure }) => failure.rollout));
-  const changes = known.map((change, index) => {
+  const changes = known.map(async (change, index) => {
     const replacedAt = known.slice(0, index).findLast(({ publication }) => publication === 'NEW')?.startedAt;
     const rollouts = rolloutsOf(change, updates, replacedAt);
     const own = rollouts.find(({ id }) => id === change.rollout);
     return {
       ...change,
       rollout: change.phase === 'ENDED' ? change.rollout : own?.id,
-      result: resultOf(change, rollouts, failing),
+      result: resultOf(change, rollouts, failing, await isRepaired(rolloutSite.store, rollouts)),
       undoneBy: undoOf(change, known)?.id,
     };
   });
-  return { ...history, changes };
+  return { ...history, changes: await Promise.all(changes) };
 }
 
 /** Returns true if the write that makes the change's revision current has taken effect. */
@@ -126,19 +127,22 @@ function rolloutsOf(
   return updates.filter((each) => each.id === change.rollout || isRelated(each));
 }
 
-/** @param failing the rollouts whose nodes have unresolved failures, which can come after the rollout has ended */
+/**
+ * @param failing the rollouts whose nodes have unresolved failures, which can come after the rollout has ended
+ * @param wasRepaired true if the content has since succeeded on every node on which it had failed
+ */
 function resultOf(
   change: Known,
   rollouts: readonly Rollout[],
   failing: ReadonlySet<string | undefined>,
+  wasRepaired: boolean,
 ): ChangeResult {
   const own = rollouts.find(({ id }) => id === change.rollout);
   if (own ? isActive(own) : change.phase !== 'ENDED') return 'RUNNING';
   const stored = change.result ?? (change.stop ? 'INCOMPLETE' : 'NO_UPDATES');
   const results = [...rollouts.map(resultOfRollout), ...(own ? [] : [stored])];
-  // A failure no longer counts once a later rollout of the same content has succeeded, and no node is left with it.
-  const conclusion = results.find((result) => result === 'FAILED' || result === 'SUCCEEDED');
-  if (conclusion === 'FAILED' || rollouts.some(({ id }) => failing.has(id))) return 'FAILED';
+  if (rollouts.some(({ id }) => failing.has(id))) return 'FAILED';
+  if (results.includes('FAILED') && !wasRepaired) return 'FAILED';
   return results.find((result) => result !== 'NO_UPDATES') ?? 'NO_UPDATES';
 }
 

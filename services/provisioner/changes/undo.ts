@@ -159,7 +159,8 @@ function publicationsBefore({ publications }: ChangeHistory, change: Undoable): 
   return publications.filter(({ id, sequence }) => sequence < (own?.sequence ?? 0) && id !== change.revision);
 }
 
-function hasFailed({ changes }: ChangeHistory, publication: Publication): boolean {
+/** Returns true if the publication's change has failed or was undone. */
+export function hasFailed({ changes }: ChangeHistory, publication: Publication): boolean {
   const change = changes.find(({ id }) => id === changeIdOf(publication));
   return change?.result === 'FAILED' || change?.undoneBy !== undefined;
 }

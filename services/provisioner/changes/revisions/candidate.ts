@@ -52,14 +52,19 @@ export class Candidate implements PlannedCandidate {
   }
 
   /** @throws the store's error; the signal's reason if it is aborted */
-  async earlierPaths(
+  async overlap(
     record: NodeRecord,
     verdict: Verdict,
     evaluation: PlanEvaluation,
-  ): Promise<string[] | undefined> {
-    if (verdict.result !== 'CHANGED' || isUpToDate(record.assessment)) return undefined;
-    const pending = new Set(changedPaths(await this.#site.planner.evaluate(record, evaluation)));
-    return changedPaths(verdict).filter((path) => pending.has(path));
+  ): Promise<Pick<Verdict, 'earlierPaths' | 'hasNewContent'>> {
+    if (verdict.result !== 'CHANGED') return {};
+    if (isUpToDate(record.assessment)) return { hasNewContent: true };
+    const current = await this.#site.planner.evaluate(record, evaluation);
+    const pending = new Set(changedPaths(current));
+    return {
+      earlierPaths: changedPaths(verdict).filter((path) => pending.has(path)),
+      hasNewContent: current.fingerprint?.digest !== verdict.fingerprint?.digest,
+    };
   }
 
   /** @throws the store's error */

@@ -241,6 +241,6 @@ export function revisionChanged({ publications: [latest] }: History): ControlErr
   const what = latest
     ? `revision ${shortRevision(latest.id)} of ${latest.by} is now current`
     : 'the store was replaced';
-  const message = `nothing was published, because the site has changed since the comparison: ${what}; merge that change, and apply again`;
+  const message = `nothing was published, because the site has changed since the comparison: ${what}; merge that change if you lack it, and apply again`;
   return new ControlError('CONTENDED', 'REVISION_CHANGED', message);
 }

@@ -41,7 +41,8 @@ export async function planFirstConfiguration(
     reply = await helper.askProfiles(input, signal, labels);
   } catch (error) {
     if (!(error instanceof ProfileError)) throw error;
-    return { result: 'FAILED', reason: error.reason, message: error.message };
+    const source = { profile: delivered?.profile, previousProfile: delivered?.profile };
+    return { result: 'FAILED', reason: error.reason, message: error.message, ...source };
   }
   const source = { profile: reply?.profile?.name || undefined, previousProfile: delivered?.profile };
   if (reply === undefined) return { ...unknown('HELPER_NOT_CALLED'), ...source };

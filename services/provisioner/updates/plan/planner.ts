@@ -39,12 +39,12 @@ export interface PlannedCandidate {
   readonly id: string;
   /** Returns why the node could no longer be updated, if the revision in use does not have the same effect. */
   whyBroken(record: NodeRecord, verdict: Verdict, evaluation: PlanEvaluation): Promise<string | undefined>;
-  /** Returns those of the verdict's paths that the revision in use would change too. */
-  earlierPaths(
+  /** Compares the verdict with what the revision in use has yet to deliver. */
+  overlap(
     record: NodeRecord,
     verdict: Verdict,
     evaluation: PlanEvaluation,
-  ): Promise<string[] | undefined>;
+  ): Promise<Pick<Verdict, 'earlierPaths' | 'hasNewContent'>>;
 }
 
 interface PlannedProfiles extends Pick<ProfileSource, 'awaitReload'> {
@@ -208,11 +208,11 @@ export class Planner {
     signal: AbortSignal,
     pageTimeout: AbortSignal = new AbortController().signal,
   ): Promise<Share> {
-    const { config, trust, site, candidate, clock } = this.#options;
+    const { config, trust, site, clock } = this.#options;
     const authorities = (await trust.enrolment.issuer?.authorities()) ?? {};
     const diagnose = await site.current();
     const updatesEnabled = config.node_keys !== 'off';
-    const context = { diagnose, authorities, force, updatesEnabled, isCandidate: candidate !== undefined };
+    const context = { diagnose, authorities, force, updatesEnabled };
     const evaluation: PlanEvaluation = {
       authorities,
       allowRemoval,
@@ -287,9 +287,9 @@ export class Planner {
       record.state === 'CONFIRMED' || record.state === 'AWAITING_CONFIRMATION' || isDelivering;
     if (candidate === undefined || !isConfigured) return verdict;
     const brokenBy = await candidate.whyBroken(record, verdict, evaluation);
-    const earlierPaths = await candidate.earlierPaths(record, verdict, evaluation);
+    const overlap = await candidate.overlap(record, verdict, evaluation);
     const unfrozen = record.assessment?.isFrozen === true && !verdict.isFrozen;
-    return { ...verdict, brokenBy, earlierPaths, unfrozen };
+    return { ...verdict, brokenBy, ...overlap, unfrozen };
   }
 }
 

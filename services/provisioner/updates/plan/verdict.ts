@@ -60,6 +60,8 @@ export type Verdict = Partial<PathChanges> & {
   readonly brokenBy?: string | undefined;
   /** For a candidate: the paths that the revision in use would change too. */
   readonly earlierPaths?: string[] | undefined;
+  /** For a candidate: true unless the revision in use gives the node the same content. */
+  readonly hasNewContent?: boolean;
   /** For a candidate: true if it ends the node's freeze. */
   readonly unfrozen?: boolean;
 };
@@ -197,8 +199,6 @@ export interface PlanContext {
   readonly authorities: Authorities;
   readonly force: boolean | undefined;
   readonly updatesEnabled: boolean;
-  /** True if the planned revision is not in use, so that its content is untried. */
-  readonly isCandidate?: boolean;
   /** Unix milliseconds. */
   readonly now: number;
 }
@@ -221,7 +221,7 @@ export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanC
   const hasFailed = findings.some(({ code }) => failedUpdateCodes.includes(code));
   const wouldSendSameContent =
     compared.supersedes === undefined && compared.result !== 'UNCHANGED' && !compared.isFrozen;
-  const mayRepeatOthers = compared.result === 'CHANGED' && !context.isCandidate;
+  const mayRepeatOthers = compared.result === 'CHANGED' && !compared.hasNewContent;
   const failed = mayRepeatOthers ? diagnosis.failedProfiles?.get(compared.profile ?? '') : undefined;
   return {
     identity: record.identity,

@@ -120,6 +120,16 @@ export class Ledger {
     });
   }
 
+  /** Returns true if a hook has failed in an update to the revision, even if another revision has repaired that. */
+  hasEverFailed(revisionId: string | undefined): boolean {
+    return [...this.disks.keys()]
+      .flatMap((identity) => this.deliveriesTo(identity))
+      .some(
+        ({ hook, update }) =>
+          hook?.hasPassed === false && update !== undefined && update.revisionId === revisionId,
+      );
+  }
+
   isDisturbedSince(at: number, kind?: Disturbance['kind']): boolean {
     return this.disturbances.some((each) => each.until >= at && (kind ?? each.kind) === each.kind);
   }

@@ -103,6 +103,16 @@ describe('a failed change with --undo-on-failure', () => {
     expect(undoDeclined).toMatch(/has failed on web2/);
   });
 
+  test('is not undone if it has repaired the failure of the replaced revision', async () => {
+    const scene = await Scene.open({ nodes });
+    await apply(scene, badWeb);
+    await scene.settle();
+    await apply(scene, { web: 'web 2 fails on web2' }, { undoOnFailure });
+    await scene.settle();
+    expect((await scene.admin.history()).changes[0]?.undoDeclined).toMatch(/has failed too/);
+    expect(configsOf(scene)).toEqual(['db 0', 'web 2 fails on web2', 'web 0']);
+  });
+
   test('is not undone if that would break a new node, but its advised undo runs', async () => {
     const scene = await Scene.open({ nodes, restartDelayMs: () => 10_000 });
     const earlier = { ...firstRevision, frozen: ['cache1'] };

@@ -50,8 +50,11 @@ export function checkMissingUndo(ledger: Ledger, change: Intent): void {
     .some(({ hook, content }) => hook?.hasPassed === false && content.password?.includes('bad'));
   ledger.reach('a secret fails a change that asked for an undo', secretFails);
   const isDoubtful = change.stoppedAt !== undefined || ledger.isDisturbedSince(change.at);
+  const replaced = ledger.publications.at(-2)?.intent.revisionId;
   ledger.require(
-    isDoubtful || obstacleOf(ledger, change, (revisionId) => ledger.failedWith(revisionId)) !== undefined,
+    isDoubtful ||
+      ledger.hasEverFailed(replaced) ||
+      obstacleOf(ledger, change, (revisionId) => ledger.failedWith(revisionId)) !== undefined,
     `${nameOf(change)} has failed on its content, and was not undone`,
   );
 }

@@ -114,7 +114,7 @@ export interface NodePlan {
   earlierPaths: string[];
   /** In a candidate's plan: true if the current revision freezes the node, and the candidate does not. */
   unfrozen: boolean;
-  /** Unless the plan is a candidate's: some other nodes or new machines on which the profile's content has failed. */
+  /** Some other nodes or new machines on which the profile's content has failed. Empty if a candidate changes that content. */
   failedOn: string[];
 }
 
