@@ -18,7 +18,7 @@ export interface ChangePlan extends Pick<ChangeOptions, 'force' | 'allowRemoval'
 export interface ChangePage extends PlanPage {
   /** The nodes in scope that need an update, including the machines in their first configuration. */
   readonly selected: readonly NodePlan[];
-  /** The confirmed nodes that need an update, but are not in scope. */
+  /** The nodes that need an update, but are not in scope. */
   readonly outOfScope: readonly string[];
   readonly leftOut: LeftOut;
   /** The number of nodes in scope. */
@@ -44,7 +44,7 @@ export async function planPage(plan: ChangePlan, after: string, signal: AbortSig
   const flags = { force, allowRemoval, reuseAssessments: true, change: isFull ? 'FULL' : 'BRIEF' } as const;
   const page = await planner.page({ ...flags, filter: {}, after, limit: pageSize, timeoutMs }, signal);
   const active = page.nodes.filter(({ stage }) => stage !== 'RETIRED');
-  const inScope = await scope.among(active.map(({ identity }) => identity));
+  const inScope = await scope.among(active);
   const selected: NodePlan[] = [];
   const outOfScope: string[] = [];
   const leftOut = noneLeftOut();
@@ -52,7 +52,7 @@ export async function planPage(plan: ChangePlan, after: string, signal: AbortSig
     const { identity, stage, leftOutReason } = node;
     const isConfirmed = stage === undefined || stage === 'CURRENT';
     if (!inScope.has(identity)) {
-      if (isConfirmed && leftOutReason === undefined) outOfScope.push(identity);
+      if (leftOutReason === undefined) outOfScope.push(identity);
     } else if (leftOutReason === undefined) {
       if (page.updatesEnabled) selected.push(node);
     } else

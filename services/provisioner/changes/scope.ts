@@ -9,6 +9,7 @@ import { isOpen, type NodeRecord } from '../model/node-record.js';
 import { needsDiagnosis } from '../selection/own-nodes.js';
 import { rowMatcherOf } from '../selection/row-matcher.js';
 import { type NodeSelector, SelectionError } from '../selection/selector.js';
+import type { NodePlan } from '../updates/plan/verdict.js';
 import type { StoredScope } from './change.js';
 
 export interface ScopeOptions extends StoredScope {
@@ -16,6 +17,8 @@ export interface ScopeOptions extends StoredScope {
   readonly names?: ReadonlySet<string> | undefined;
   readonly skipped?: ReadonlySet<string>;
 }
+
+type ScopedNode = Pick<NodePlan, 'identity' | 'stage' | 'profile'>;
 
 const pageSize = 1_000;
 
@@ -41,19 +44,17 @@ export class Scope {
     this.#matchesRow = rowMatcherOf(conditions, data);
   }
 
-  /** Returns those of up to 1,000 nodes that are in scope. */
-  async among(all: readonly Identity[]): Promise<Set<string>> {
-    const { filter, withdrawn } = this.#options;
-    const identities = all.filter((identity) => this.#matchesName(identity));
-    const { data: _data, identities: _identities, labels = {}, ...others } = filter;
-    const needsRecords =
-      withdrawn !== undefined ||
-      Object.keys(labels).length > 0 ||
-      Object.values(others).some((value) => value !== undefined);
-    if (identities.length === 0 || !needsRecords) return new Set(identities);
-    const records = await this.#nodes.list({ ...others, labels, identities }, '', identities.length);
-    const received = records.filter((record) => withdrawn === undefined || hasReceived(record, withdrawn));
-    return new Set(received.map(({ identity }) => identity));
+  /** Returns the names of those of up to 1,000 nodes that are in scope. */
+  async among(nodes: readonly ScopedNode[]): Promise<Set<string>> {
+    const { profiles, ...others } = this.#options.filter;
+    // A record has no profile until its first run has ended.
+    const booting = nodes.filter(
+      ({ stage, profile = '' }) => stage === 'BOOTING' && profiles?.includes(profile),
+    );
+    return new Set([
+      ...(await this.#matching(nodes, this.#options.filter)),
+      ...(await this.#matching(booting, others)),
+    ]);
   }
 
   /** Returns the matching names if they must be stored: the publication changes what the filter matches, or it has lists of names. */
@@ -67,6 +68,22 @@ export class Scope {
       if (page.length < pageSize) return names;
       after = page.at(-1)?.identity ?? '';
     }
+  }
+
+  async #matching(nodes: readonly ScopedNode[], filter: StoredScope['filter']): Promise<string[]> {
+    const { withdrawn } = this.#options;
+    const identities = nodes
+      .map(({ identity }) => identity)
+      .filter((identity) => this.#matchesName(identity));
+    const { data: _data, identities: _identities, labels = {}, ...others } = filter;
+    const needsRecords =
+      withdrawn !== undefined ||
+      Object.keys(labels).length > 0 ||
+      Object.values(others).some((value) => value !== undefined);
+    if (identities.length === 0 || !needsRecords) return identities;
+    const records = await this.#nodes.list({ ...others, labels, identities }, '', identities.length);
+    const received = records.filter((record) => withdrawn === undefined || hasReceived(record, withdrawn));
+    return received.map(({ identity }) => identity);
   }
 
   #matchesName(identity: Identity): boolean {

@@ -12,7 +12,6 @@ import {
 import { findRun, isOpen, type NodeRecord, type NodeState } from '../../model/node-record.js';
 import type { RolloutContext } from './context.js';
 import { maxLookahead } from './lookahead-size.js';
-import { isNewMachine } from './new-machines.js';
 import { frozenResult, skipped } from './operations.js';
 import { missedUpdateOf } from './pending-updates.js';
 import { catchUpDeadline, type NodeResult, type Rollout, untouchedCount } from './rollout.js';
@@ -120,8 +119,6 @@ export class CatchUp {
     const isUnknown = planned?.digest === '' || planned?.digest === failedDryRun.digest;
     const actual = await evaluator.fingerprint(record, planned?.source === 'helper' && !isUnknown);
     if (actual?.digest === frozen.digest) return 'FROZEN';
-    if (isNewMachine(rollout, fingerprint, record))
-      return actual?.digest === withoutSecret.digest ? 'WAIT' : 'UPDATE';
     if (isUnknown || !actual?.digest) return 'PLAN_CHANGED';
     if (actual.digest === failedDryRun.digest || actual.digest === withoutSecret.digest) return 'WAIT';
     const isSame = planned ? isPlanned(planned, actual) : rollout.revision === this.#context.revision();

@@ -6,7 +6,7 @@ import type { Rollout } from './rollout.js';
 import { describeWait } from './waits.js';
 
 /** Starts a change's rollout while the machine a is in its first configuration, and waits for b and c. */
-async function startWhileBooting() {
+async function startWhileBooting(planned = 'estimate.new..') {
   const site = new RolloutSite('abc');
   site.catchUpMs = 3_600_000;
   site.fingerprint = 'profile.new..';
@@ -16,7 +16,7 @@ async function startWhileBooting() {
   const id = await start('UPDATE', {
     change: 'c1',
     batchSize: 1,
-    fingerprints: ['', site.fingerprint, site.fingerprint],
+    fingerprints: [planned, site.fingerprint, site.fingerprint],
   });
   await site.clock.advance(8_000);
   const confirm = (over: Partial<NodeRecord> = {}) => {
@@ -45,16 +45,23 @@ test.each(['FAILED', 'REFUSED', 'DEFERRED'] as const)('skips the machine if it b
   expect(await site.end(id)).toMatchObject({ state: 'FINISHED', results: { a: 'SKIPPED PROVISIONING' } });
 });
 
-test('gives the machine a later revision, also if its owner has loaded that first', async () => {
+test.each([
+  ['leaves its content alone', 'estimate.new..', 'SUCCEEDED'],
+  ['changes its content', 'estimate.earlier..', 'SKIPPED PLAN_CHANGED'],
+  ['may change its content', '', 'SKIPPED PLAN_CHANGED'],
+])('sends the machine only the planned content if a later revision %s', async (_, planned, result) => {
+  const { site, id, confirm } = await startWhileBooting(planned);
+  site.revision = 'r2';
+  site.fingerprint = 'profile.new...facts';
+  confirm();
+  expect(await site.end(id)).toMatchObject({ state: 'FINISHED', results: { a: result } });
+});
+
+test('skips the machine if its owner has loaded a later revision first', async () => {
   const { site, id, confirm } = await startWhileBooting();
   site.ends.a = { state: 'FAILED', reason: 'PROFILES_CHANGED' };
   confirm();
-  await site.clock.advance(2_500);
-  site.revision = 'r2';
-  delete site.ends.a;
-  expect(await site.end(id)).toMatchObject({ state: 'FINISHED', results: { a: 'SUCCEEDED' } });
-  expect(site.effects.filter((effect) => effect === '+a')).toHaveLength(2);
-  expect(site.records.get('a')?.update?.revision).toBe('r2');
+  expect(await site.end(id)).toMatchObject({ state: 'FINISHED', results: { a: 'SKIPPED PLAN_CHANGED' } });
 });
 
 test.each([

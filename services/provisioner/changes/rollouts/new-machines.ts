@@ -22,20 +22,8 @@ export function awaitsFirstConfiguration(
   return state === 'CONFIRMED' && checkIn === undefined && now - (confirmed?.at ?? 0) < firstCheckInMs;
 }
 
-/** Returns true if a change has selected the node without knowing its content. */
-export function isUnplanned({ change, hasFingerprints }: Rollout, fingerprint: string | undefined): boolean {
-  return change !== undefined && hasFingerprints === true && fingerprint === '';
-}
-
-/**
- * Returns true if the node is unplanned because it was not configured yet. Like any new machine, it receives the
- * current revision, even if that is later than the rollout's.
- */
-export function isNewMachine(
-  rollout: Rollout,
-  fingerprint: string | undefined,
-  record: NodeRecord | undefined,
-): boolean {
-  const wasConfigured = record?.state === 'CONFIRMED' && (record.confirmed?.at ?? 0) < rollout.startedAt;
-  return isUnplanned(rollout, fingerprint) && !wasConfigured;
+/** Returns true if a change has selected the node before it was configured. */
+export function isNewMachine({ change, startedAt }: Rollout, record: NodeRecord | undefined): boolean {
+  const wasConfigured = record?.state === 'CONFIRMED' && (record.confirmed?.at ?? 0) < startedAt;
+  return change !== undefined && !wasConfigured;
 }

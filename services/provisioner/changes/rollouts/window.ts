@@ -6,7 +6,7 @@ import { downloadSilenceMs, isProving } from '../../model/agent-upgrade.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { Refusal, RolloutContext } from './context.js';
 import { classifyRefusal, type Ending, endingOf } from './endings.js';
-import { isNewMachine, isUnplanned } from './new-machines.js';
+import { isNewMachine } from './new-machines.js';
 import { baselineOf, downloadReportedAt, failed, frozenResult, operations, skipped } from './operations.js';
 import { checkProfiles } from './planned.js';
 import { type Claim, holdsClaim, type NodeResult, profilesChanged, type Rollout } from './rollout.js';
@@ -53,8 +53,6 @@ const maxConcurrentRequests = 50;
 /** Long enough for the effect of an unanswered request, or an update's own timeout, to reach the stored record. */
 const recordLagMs = 5_000;
 const claimRetryMs = 1_000;
-/** Long enough for every member to load a new revision. */
-const revisionRetriesMs = [2_000, 10_000, 30_000];
 
 const untouched: Ending = { kind: 'UNTOUCHED' };
 const uncertain = endingOf(
@@ -63,6 +61,14 @@ const uncertain = endingOf(
     "the profiles have changed, and the node's content is not known to be what was planned",
   ),
 );
+/** The later change decides whether the machine receives its content, because it can have filters or fail. */
+const overtaken: Ending = {
+  kind: 'RESULT',
+  result: skipped(
+    'PLAN_CHANGED',
+    "the profiles have changed again since the machine's first configuration began",
+  ),
+};
 const unfinished: Ending = {
   kind: 'RESULT',
   result: {
@@ -191,7 +197,7 @@ export class Window {
       // The wait for an update's result starts when it is sent, so that a delay at the site is not the node's failure.
       if (receipt && record?.update?.state === 'PENDING')
         task.deadline = Math.max(task.deadline, Math.min(now, task.ownerDeadline) + waitMs + recordLagMs);
-      if (result) this.#end(task, this.#endingOf(task, result));
+      if (result) this.#end(task, this.#endingOf(result, record));
       else if (claim && task.state === 'UNANSWERED' && receipt !== undefined)
         await this.#accept(task, claim, receipt);
       else if (now >= task.deadline && task.provingVersion === undefined) this.#expire(task);
@@ -219,12 +225,10 @@ export class Window {
     );
   }
 
-  #endingOf({ fingerprint }: Task, result: NodeResult): Ending {
+  #endingOf(result: NodeResult, record: NodeRecord | undefined): Ending {
     if (this.#rollout.operation !== 'UPDATE') return { kind: 'RESULT', result };
-    const ending = endingOf(result);
-    // Without a fingerprint, the owner refuses any other revision, so the next request names the new one.
-    const isOvertaken = result.reason === profilesChanged.reason && isUnplanned(this.#rollout, fingerprint);
-    return isOvertaken ? { ...ending, retryDelaysMs: revisionRetriesMs } : ending;
+    const isOvertaken = result.reason === profilesChanged.reason && isNewMachine(this.#rollout, record);
+    return isOvertaken ? overtaken : endingOf(result);
   }
 
   /** Each report of a download starts the node's wait again. */
@@ -276,10 +280,10 @@ export class Window {
     const [context, rollout] = [this.#context, this.#rollout];
     const { identity, fingerprint, state } = task;
     const checked = context.revision();
-    const compared = await checkProfiles(context, rollout, fingerprint, record);
-    if (compared === 'FROZEN') return this.#end(task, { kind: 'RESULT', result: frozenResult });
-    const content = isNewMachine(rollout, fingerprint, record) ? 'PLANNED' : compared;
-    if (content === 'UNCERTAIN') return this.#end(task, uncertain);
+    const content = await checkProfiles(context, rollout, fingerprint, record);
+    if (content === 'FROZEN') return this.#end(task, { kind: 'RESULT', result: frozenResult });
+    if (content === 'UNCERTAIN')
+      return this.#end(task, isNewMachine(rollout, record) ? overtaken : uncertain);
     if (content === 'EDITED') return this.#end(task, { kind: 'UNTOUCHED', stop: profilesChanged });
     const revision = content === 'UNCHECKED' ? rollout.revision : checked;
     // If an earlier request has ended the boot, the owner refuses this one, so the node never restarts twice.

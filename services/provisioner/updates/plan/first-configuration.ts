@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { findCause } from '../../../../shared/model/causes.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Delivery } from '../../model/delivery.js';
+import { fingerprintOf } from '../../model/fingerprint.js';
 import type { HelperInput, HelperReply } from '../../model/helper.js';
 import { isWithin } from '../../model/node-past.js';
 import { lastFinishedRun, type NodeRecord } from '../../model/node-record.js';
@@ -48,9 +49,14 @@ export async function planFirstConfiguration(
   if (reply === undefined) return { ...unknown('HELPER_NOT_CALLED'), ...source };
   if (reply.refuse) return { result: 'REFUSED', reason: 'NODE_REFUSED', ...source };
   if (reply.defer) return { result: 'DEFERRED', reason: 'DEFERRED', ...source };
-  const next = delivered && (await deliveries.digest(identity, reply));
+  const next = deliveries.isEnabled ? await deliveries.digest(identity, reply) : undefined;
   if (next && isDeepStrictEqual(next.digests, delivered?.digests)) return { result: 'UNCHANGED', ...source };
-  return { result: 'CHANGED', profile: source.profile, added: reply.files.map(({ path }) => path).sort() };
+  return {
+    result: 'CHANGED',
+    profile: source.profile,
+    added: reply.files.map(({ path }) => path).sort(),
+    ...(next && { fingerprint: fingerprintOf(reply, next.digests) }),
+  };
 }
 
 function storedInputOf(delivery: Delivery | undefined, record: NodeRecord): HelperInput | undefined {
