@@ -65,6 +65,19 @@ test("undoes a change by its full ID, with the earlier revision's commit", async
   ]);
 });
 
+test.each([
+  [{}, { batchSize: 10, batchPercent: 5, wait: { seconds: 1_800n } }],
+  [
+    { batchSize: 2, wait: 1_000 },
+    { batchSize: 2, batchPercent: 0, wait: { seconds: 1n } },
+  ],
+])('gives an undo the pace of its change, unless %j sets another', async (given, options) => {
+  const proposed = { proposal: { id: 'r0' }, defaults: { batchSize: 10, batchPercent: 5, wait: 1_800_000 } };
+  const { changes, requests } = scripted({ ProposeUndo: [proposed], ApplyChange: [{ change }] });
+  await changes.apply({ undo: 'c0' }, given);
+  expect(requests.ApplyChange).toMatchObject([{ options }]);
+});
+
 test('waits for the assessment only before it selects by health or finding', async () => {
   const stalled = refusal('UNAVAILABLE', 'ASSESSMENT_STALLED');
   const { changes } = scripted({ GetFleetHealth: [stalled], ApplyChange: [{ change }] });

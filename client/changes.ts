@@ -75,7 +75,7 @@ export class Changes {
     const candidate = await this.#propose(source, given);
     const request = {
       revision: candidate.proposal.id,
-      options: { ...options, undo: candidate.undo?.change?.id ?? '' },
+      options: withUndo(options, candidate.undo),
       full: given.full ?? false,
     };
     const pages = pagesOf(async (pageToken) => {
@@ -97,7 +97,7 @@ export class Changes {
       base: given.base ?? proposal.base,
       commit: given.commit ?? undo?.commit ?? '',
       isUndo: undo !== undefined,
-      options: { ...options, undo: undo?.change?.id ?? '' },
+      options: withUndo(options, undo),
     };
     const send = async () =>
       changeOf(await this.#call(changes.applyChange, request, this.#calls.longTimeoutMs));
@@ -195,6 +195,16 @@ export class Changes {
       throw new SlipwayError('UNIMPLEMENTED', message, { cause: error });
     });
   }
+}
+
+function withUndo(options: ChangeOptions, undo: Candidate['undo']): ChangeOptions {
+  const named = { ...options, undo: undo?.change?.id ?? '' };
+  if (undo?.defaults === undefined) return named;
+  const { defaults } = undo;
+  const hasBatch = options.batchSize !== 0 || options.batchPercent !== 0;
+  const { batchSize, batchPercent } = hasBatch ? options : defaults;
+  const wait = defaults.wait === undefined ? undefined : toDuration(defaults.wait);
+  return { ...named, batchSize, batchPercent, wait: options.wait ?? wait };
 }
 
 function wireFiles(files: ProfileFiles): { path: string; content: Buffer }[] {

@@ -187,7 +187,12 @@ export async function showSummary(
           ...(options.args && isInOrder ? [commandFrom(options.args, next)] : []),
           ...(rollout.canResume === false ? [] : [`slipway rollout resume ${id}`]),
         ];
-  const { undoRevision, undoChange, servesFailedProfile = false } = isUndone ? Rollout.create() : rollout;
+  const {
+    undoRevision,
+    undoChange,
+    undoFailedOn,
+    servesFailedProfile = false,
+  } = isUndone ? Rollout.create() : rollout;
   const undo = undoCommand({ undoRevision, undoChange }, options.connection);
   report.end(stopped, { commands, undo, undoDeclined, servesFailedProfile });
   return {
@@ -202,6 +207,7 @@ export async function showSummary(
     state: stateOf(rollout).toUpperCase(),
     undoRevision,
     undoChange,
+    undoFailedOn,
   };
 }
 

@@ -15,6 +15,7 @@ import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { type ConnectionOptions, connectionWords } from '../connection/options.js';
 import { failedProfile } from '../presentation/describe/attention.js';
+import { undoCaution } from '../presentation/describe/changes.js';
 import { resultOf, totalsOf } from '../presentation/describe/rollouts.js';
 import { enumName } from '../presentation/text/enum-name.js';
 import { printableLines } from '../presentation/text/multiline.js';
@@ -106,7 +107,7 @@ export class RolloutReport {
   }
 
   end(stopped: string, { commands, undo, undoDeclined, servesFailedProfile }: Advice): void {
-    const { nodes, failed, unfinished } = this.rollout;
+    const { nodes, failed, unfinished, undoFailedOn } = this.rollout;
     const advice = servesFailedProfile
       ? 'If only the failed nodes are at fault, continue with the untouched nodes:'
       : 'To continue with the untouched nodes, run:';
@@ -119,6 +120,7 @@ export class RolloutReport {
       ...(failed + unfinished > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
       ...(undoDeclined ? wrapped(`The change was not undone: ${printable(undoDeclined)}`) : []),
       ...(undo ? ['To undo the change, run:', `  ${undo}`] : []),
+      ...(undo && undoFailedOn ? wrapped(undoCaution(undoFailedOn)) : []),
       ...commands.flatMap((command, index) => [
         index === 0 ? advice : 'Or resume this rollout:',
         `  ${command}`,

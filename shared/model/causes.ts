@@ -28,6 +28,8 @@ export interface Cause {
   readonly isAfterDelivery?: true;
   /** True if the failure shows that the content is at fault, so that it may start an automatic undo. */
   readonly provesFailure?: true;
+  /** True if the node has only been silent, so that it can still confirm the content. */
+  readonly isOverdue?: true;
   /** True if a machine that is switched off or deleted ends a run in this way. */
   readonly mayHaveLeft?: true;
   /** True if a change of the profiles ends the node's backoff. */
@@ -358,6 +360,7 @@ export const recordFailures = {
       only('NEW', "Check the node's log. If the node is up, check that its agent can reach discovery"),
       only('CONFIGURED', "Check in the node's log why it did not activate the files"),
     ],
+    isOverdue: true,
     isAfterDelivery: true,
   },
   ACTIVATION_FAILED: {
@@ -554,6 +557,7 @@ export const causes = {
   TIMEOUT: {
     meaning: 'the wait ended first',
     remedy: 'Check why the step in the message is slow, or pass a longer --wait',
+    isOverdue: true,
   },
   CANCELLED: {
     meaning: 'the run was cancelled',

@@ -212,6 +212,18 @@ Dry run: the command would publish revision bbbbbbbb at site lab and update 2 no
     expect(calls.ApplyChange).toMatchObject([{ commit: 'def456', options: { undo: 'badc0de0-1' } }]);
   });
 
+  it.each([
+    [[], { batchSize: 1, batchPercent: 0, wait: { seconds: 1_800n } }],
+    [['--batch', '5%', '--wait', '1m'], { batchSize: 0, batchPercent: 5, wait: { seconds: 60n } }],
+  ])('gives an undo the pace of its change, unless the flags %j set another', async (flags, options) => {
+    const defaults = { batchSize: 1, wait: { seconds: 1_800n } };
+    const { run, calls } = setUp({
+      ProposeUndo: () => ProposeUndoResponse.create({ proposal, change, defaults }),
+    });
+    await run(['apply', '--undo', 'c0ff', '--yes', ...flags]);
+    expect(calls.ApplyChange).toMatchObject([{ options }]);
+  });
+
   it('names the nodes that it freezes, and those whose freeze it ends', async () => {
     const frozen = { identity: 'db-1', result: DEFERRED, leftOutReason: 'FROZEN', reason: 'DEFERRED' };
     const { apply } = setUp({
@@ -339,6 +351,13 @@ describe('a change', () => {
     const { code, out } = await apply(['--yes']);
     expect(code).toBe(1);
     expect(out).toContain(`  slipway apply ${flag} --provisioner 127.0.0.1:1 --insecure\n`);
+  });
+
+  it('that fails says if its undo goes back to failed content', async () => {
+    const { apply } = setUp({ GetRollout: () => rolloutWith({ ...failed, undoFailedOn: 'web-9' }) });
+    const { out, err } = await apply(['--yes', '--json']);
+    expect(err).toContain('The undo goes back to content that has failed on web-9.');
+    expect(JSON.parse(out).undoFailedOn).toBe('web-9');
   });
 });
 

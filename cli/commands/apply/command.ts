@@ -21,7 +21,7 @@ import { commitOf } from './git-commit.js';
 import { OlderRunner } from './older-runner.js';
 import { type Candidate, Proposal, readStored } from './proposal.js';
 import { prepareReview, type Review } from './review.js';
-import { type Context, type Flags, optionsOf } from './runner.js';
+import { type Context, type Flags, optionsOf, withUndoDefaults } from './runner.js';
 import { StoredRunner } from './stored-runner.js';
 
 const notes = `
@@ -39,7 +39,7 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
     .addOption(
       new Option(
         '--undo <CHANGE>',
-        'go back to a revision that has worked, on the nodes that have received this change',
+        'withdraw a change, and update only the nodes that have received it',
       ).conflicts(['revision', 'undoOnFailure']),
     )
     .option('--undo-on-failure', 'let the provisioner undo the change if its failures stop the rollout')
@@ -76,9 +76,13 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
   const { flags, provisioner, terminal } = given;
   const status = await provisioner.call(provisioner.client.getStatus, {});
   const reviewWith = async (older: string | undefined) => {
-    const context = { ...given, runner: runnerFor(older, given) };
-    const proposal = await propose(local, context);
-    return { context, review: await prepareReview(proposal, optionsOf(flags, proposal), status, context) };
+    const runner = runnerFor(older, given);
+    const proposal = await propose(local, given);
+    const context = { ...given, runner, flags: withUndoDefaults(flags, proposal) };
+    return {
+      context,
+      review: await prepareReview(proposal, optionsOf(context.flags, proposal), status, context),
+    };
   };
   const { context, review } = await reviewWith(olderProvisioner(status)).catch((error: unknown) => {
     if (!(error instanceof CommandError) || !isUnimplemented(error)) throw error;
@@ -115,7 +119,10 @@ function runnerFor(older: string | undefined, { flags, provisioner, terminal }: 
   return new OlderRunner(provisioner, flags, terminal);
 }
 
-async function propose(local: Candidate | undefined, { flags, provisioner }: Context): Promise<Proposal> {
+async function propose(
+  local: Candidate | undefined,
+  { flags, provisioner }: Omit<Context, 'runner'>,
+): Promise<Proposal> {
   const { call } = provisioner;
   if (flags.undo !== undefined) return await Proposal.openUndo(call, flags.undo.trim());
   if (local !== undefined) return await Proposal.open(call, local);

@@ -1,7 +1,11 @@
 // Reads the revision that the command applies, and proposes it to the provisioner.
 
 import { type Bundle, loadBundle, type ProfileSet } from '../../../services/provisioner/offline/profiles.js';
-import { Change, ChangeServiceService } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import {
+  Change,
+  ChangeServiceService,
+  type UndoDefaults,
+} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import {
   ProposeRevisionResponse,
   RevisionServiceService,
@@ -21,6 +25,7 @@ export interface Undo {
   readonly change: Change;
   /** Newest first. */
   readonly withdrawn: readonly Change[];
+  readonly defaults: UndoDefaults | undefined;
 }
 
 /** Returns a stored revision as a candidate. @throws CommandError */
@@ -46,7 +51,7 @@ export class Proposal {
     const response = await call(ChangeServiceService.proposeUndo, { change: typed });
     const { proposal = ProposeRevisionResponse.create(), change = Change.create(), withdrawn } = response;
     const candidate = await readStored(call, proposal.id, response.commit);
-    return new Proposal(call, candidate, proposal, { change, withdrawn });
+    return new Proposal(call, candidate, proposal, { change, withdrawn, defaults: response.defaults });
   }
 
   private constructor(call: Call, candidate: Candidate, response: ProposeRevisionResponse, undo?: Undo) {

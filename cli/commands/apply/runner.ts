@@ -7,7 +7,7 @@ import {
   type PlanChangeResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { toDuration } from '../../../shared/grpc/time.js';
+import { fromDuration, toDuration } from '../../../shared/grpc/time.js';
 import { filterOf } from '../../options/node-filter.js';
 import type { ReportNodes } from '../../presentation/text/progress.js';
 import { sumLeftOut } from '../../rollout/left-out.js';
@@ -56,6 +56,14 @@ export interface ChangeRunner {
   stop(change: Change): Promise<unknown>;
   /** Returns the change once it is no longer active. Call it after its rollout has ended. */
   untilEnded(change: Change, interrupt: AbortSignal): Promise<Change>;
+}
+
+/** Gives an undo the pace of its change, unless the flags set another. */
+export function withUndoDefaults(flags: Flags, { undo }: Proposal): Flags {
+  if (undo?.defaults === undefined) return flags;
+  const { batchSize, batchPercent, wait } = undo.defaults;
+  const batch = batchPercent > 0 ? { percent: batchPercent } : { nodes: batchSize };
+  return { batch, ...(wait && { wait: fromDuration(wait) }), ...flags };
 }
 
 /** Converts the flags. The provisioner has the same defaults as the command. */

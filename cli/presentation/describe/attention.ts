@@ -3,7 +3,7 @@
 import { type Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { undoChangeCommand } from './changes.js';
+import { undoCaution, undoChangeCommand } from './changes.js';
 
 const shownNames = 3;
 
@@ -15,7 +15,8 @@ export const failedProfile = {
 /** Returns the advice for a rollout whose failed profile is still served. */
 export function failedProfileAdvice(rollout: Rollout): string {
   const command = revertCommand(rollout);
-  return command === undefined ? failedProfile.text : `${failedProfile.text} To revert it, run "${command}".`;
+  if (command === undefined) return failedProfile.text;
+  return `${failedProfile.text} To revert it, run "${command}". ${undoCaution(rollout.undoFailedOn)}`.trimEnd();
 }
 
 /** An older provisioner names only the revision to go back to. */

@@ -25,3 +25,8 @@ export function styledChangeResult(result: ChangeResult = ChangeResult.UNSPECIFI
 export function undoChangeCommand(id: string): string {
   return `slipway apply --undo ${printable(shortChange(id))}`;
 }
+
+/** Returns the sentence that must accompany an undo if its revision has failed on a node, or else empty text. */
+export function undoCaution(failedOn: string | undefined): string {
+  return failedOn ? `The undo goes back to content that has failed on ${printable(failedOn)}.` : '';
+}

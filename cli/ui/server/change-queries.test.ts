@@ -71,6 +71,12 @@ test.each<[string, Partial<Change>, boolean]>([
   expect((await details(fields)).undoCommand).toBe(isOffered ? 'slipway apply --undo aaaabbbb' : '');
 });
 
+test('says if the undo goes back to failed content', async () => {
+  expect((await details({ undoRevision: 'ab12', undoFailedOn: 'web-2' })).notes).toEqual([
+    'The undo goes back to content that has failed on web-2.',
+  ]);
+});
+
 test('names an automatic undo, and says why one was declined', async () => {
   expect(await details({ undoes: 'ccccdddd-2', automatic: true, startedBy: 'eve' })).toMatchObject({
     by: 'the provisioner, for eve',

@@ -8,7 +8,7 @@ import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted } from '../../../shared/text.js';
 import { examples } from '../../presentation/describe/attention.js';
-import { styledChangeResult, undoChangeCommand } from '../../presentation/describe/changes.js';
+import { styledChangeResult, undoCaution, undoChangeCommand } from '../../presentation/describe/changes.js';
 import { shortCommit } from '../../presentation/describe/revisions.js';
 import { joinLines } from '../../presentation/text/multiline.js';
 import { capitalise, sentence } from '../../presentation/text/sentence.js';
@@ -99,10 +99,11 @@ function titleOf({ id, undoes, automatic }: Change): string {
   return printable(`${title}: ${automatic ? 'automatic undo' : 'undo'} of ${shortChange(undoes)}`);
 }
 
-function notesOf({ stopMessage, undoDeclined, undoneBy }: Change): string[] {
+function notesOf({ stopMessage, undoDeclined, undoneBy, undoFailedOn }: Change): string[] {
   return [
-    stopMessage && `It started no rollout: ${joinLines(stopMessage)}`,
+    capitalise(joinLines(stopMessage)),
     undoDeclined && `It was not undone automatically: ${joinLines(undoDeclined)}`,
+    undoCaution(undoFailedOn),
     undoneBy && `It was undone by change ${printable(shortChange(undoneBy))}`,
   ]
     .filter(Boolean)

@@ -14,7 +14,7 @@ import type { Changes } from '../changes/changes.js';
 import { storableText } from '../history/records/storable-text.js';
 import { choices, identityArgument, identityPageToken, parseRequest } from './arguments.js';
 import { callerOf } from './control-status.js';
-import { toWireChange, toWireReview } from './convert-change.js';
+import { toUndoDefaults, toWireChange, toWireReview } from './convert-change.js';
 import { planTimeoutMs } from './convert-plan.js';
 import { nodeFilterArgument } from './node-filter-argument.js';
 import { commitArgument, publishingOff, revisionArgument, withRevisionErrors } from './revision-service.js';
@@ -75,9 +75,18 @@ export function changeService(changes: Changes | undefined, log: Logger): Served
     });
   const implementation: ChangeServiceServer = {
     proposeUndo: handler(z.object({ change: changeArgument }), async (site, request, { signal }) => {
-      const { proposal, change, withdrawal, target } = await site.proposeUndo(request.change, signal);
+      const { proposal, change, withdrawal, target, options } = await site.proposeUndo(
+        request.change,
+        signal,
+      );
       const withdrawn = withdrawal.changes.map((each) => toWireChange(each));
-      return { proposal, change: toWireChange(change), withdrawn, commit: target.commit };
+      return {
+        proposal,
+        change: toWireChange(change),
+        withdrawn,
+        commit: target.commit,
+        defaults: toUndoDefaults(options),
+      };
     }),
     planChange: (call, callback) =>
       handler(planSchema, async (site, { revision, options, pageToken, full }, { signal }) => {
@@ -107,5 +116,5 @@ export function changeService(changes: Changes | undefined, log: Logger): Served
 
 async function withUndo(site: Changes, history: ChangeHistory, change: ListedChange) {
   const mayNeedUndo = change.result === 'FAILED' && change.undoneBy === undefined;
-  return toWireChange(change, mayNeedUndo ? await site.advisedRevision(history, change) : undefined);
+  return toWireChange(change, mayNeedUndo ? await site.advisedUndo(history, change) : undefined);
 }

@@ -1,12 +1,19 @@
 // Converts changes and the pages of their reviews to their wire form.
 
-import type { Change, PlanChangeResponse } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import type {
+  Change,
+  PlanChangeResponse,
+  UndoDefaults,
+} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { toDuration } from '../../../shared/grpc/time.js';
 import type { ListedChange } from '../changes/change-history.js';
 import type { ChangePage } from '../changes/change-plan.js';
+import type { FoundUndo } from '../changes/undo.js';
 import { toWireNodePlan, toWirePlan } from './convert-plan.js';
+import { defaultWaitMs } from './rollout-service.js';
 
-export function toWireChange(change: ListedChange, undoRevision = ''): Change {
+export function toWireChange(change: ListedChange, advised?: FoundUndo): Change {
   const { id, revision, previousRevision, commit, stop, files, paths, undo, leftOut } = change;
   return {
     id,
@@ -32,8 +39,16 @@ export function toWireChange(change: ListedChange, undoRevision = ''): Change {
     undoes: undo?.of ?? '',
     automatic: undo?.isAutomatic ?? false,
     undoneBy: change.undoneBy ?? '',
-    undoRevision,
+    undoRevision: advised?.target.id ?? '',
+    undoFailedOn: advised?.failedOn ?? '',
   };
+}
+
+export function toUndoDefaults(options: ListedChange['options']): UndoDefaults | undefined {
+  if (options === undefined) return undefined;
+  const { batchSize, batchPercent, waitMs } = options;
+  // A short wait may be what has failed the change.
+  return { batchSize, batchPercent, wait: toDuration(Math.max(waitMs, defaultWaitMs)) };
 }
 
 export function toWireReview({

@@ -53,6 +53,8 @@ export interface RolloutServiceOptions extends Pick<RolloutContext, 'membership'
 /** Bounds the validation of one request. */
 const maxNodesPerRequest = 1_000_000;
 
+export const defaultWaitMs = 600_000;
+
 /** The fields that StartRolloutRequest and ChangeOptions share. */
 export const paceArguments = {
   batchSize: z
@@ -66,7 +68,7 @@ export const paceArguments = {
     .transform((failures) => failures || 1),
   wait: z
     .custom<Duration | undefined>()
-    .transform((wait) => (wait === undefined ? 600_000 : fromDuration(wait)))
+    .transform((wait) => (wait === undefined ? defaultWaitMs : fromDuration(wait)))
     .refine((ms) => ms > 0, 'must be greater than zero'),
 };
 

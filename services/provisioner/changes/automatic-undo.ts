@@ -3,13 +3,13 @@
 import { findCause } from '../../../shared/model/causes.js';
 import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import type { Change } from './change.js';
-import type { ChangeHistory } from './change-history.js';
+import { type ChangeHistory, findChange } from './change-history.js';
 import type { FailedNode } from './content-results.js';
 import type { ChangeContext } from './context.js';
 import { changeIdOf, type Publication } from './revisions/revision-store.js';
 import type { Rollout } from './rollouts/rollout.js';
 import { failureStop } from './rollouts/transitions.js';
-import { hasFailed, type UndoFinder } from './undo.js';
+import type { UndoFinder } from './undo.js';
 
 export type UndoDecision = { readonly target: Publication } | { readonly declined: string };
 
@@ -29,7 +29,7 @@ export function whyNotFailed({ isStopped }: Change, rollout: Rollout): string | 
 /** Call it once the change's rollout has ended in failure. @throws the store's error */
 export async function decideUndo(
   context: Pick<ChangeContext, 'publisher' | 'isPaused' | 'watchingSince'>,
-  finder: Pick<UndoFinder, 'failedWith' | 'find'>,
+  finder: Pick<UndoFinder, 'failedWith' | 'failedNodes' | 'find'>,
   history: ChangeHistory,
   change: Change,
 ): Promise<UndoDecision> {
@@ -40,17 +40,19 @@ export async function decideUndo(
     return { declined: 'another revision has been published since' };
   if (context.isPaused()) return { declined: 'the site is paused' };
   const failed = await finder.failedWith(change.revision);
-  if (!failed.some((node) => provesFailure(node, context.watchingSince())))
+  if (!failed.some((node) => provesFailure(node, change, context.watchingSince())))
     return { declined: 'no node has shown that the content is at fault, so the cause may be an outage' };
   const earlier = `the replaced revision ${shortRevision(replaced.id)}`;
-  const [failedEarlier] = await finder.failedWith(replaced.id);
-  if (failedEarlier !== undefined)
-    return { declined: `${earlier} has failed on ${failedEarlier.record.identity}` };
-  if (hasFailed(history, replaced)) return { declined: `${earlier} has failed too` };
+  const earlierChange = findChange(history, changeIdOf(replaced));
+  const [failedEarlier] = await finder.failedNodes(history, earlierChange);
+  if (failedEarlier !== undefined) return { declined: `${earlier} has failed on ${failedEarlier.identity}` };
+  // Once a rollout has been deleted, only its result is known.
+  if (earlierChange.result === 'FAILED' && earlierChange.failedNodes.length === 0)
+    return { declined: `${earlier} has failed too` };
   const candidate = await context.publisher.open(replaced);
   if (candidate === undefined) return { declined: `${earlier} does not load` };
   const isUndoTarget = async () => {
-    const found = await finder.find(history, change);
+    const found = await finder.find(history, findChange(history, change.id));
     return 'target' in found && found.target.id === replaced.id;
   };
   for (const { record, failure } of failed) {
@@ -67,8 +69,10 @@ export async function decideUndo(
 }
 
 /** A node also rolls back if it cannot reach discovery, which proves nothing unless discovery was up. */
-function provesFailure({ failure }: FailedNode, watchingSince: number): boolean {
-  const { reason, failureCause, requestedAt = 0 } = failure;
+function provesFailure({ failure }: FailedNode, change: Change, watchingSince: number): boolean {
+  const { reason, failureCause, rollout, requestedAt = 0 } = failure;
+  const predatesChange = rollout !== change.rollout && requestedAt < change.startedAt;
+  if (predatesChange) return false;
   if (failureCause === 'CUT_OFF' && watchingSince > requestedAt) return false;
   return findCause(reason)?.provesFailure === true;
 }

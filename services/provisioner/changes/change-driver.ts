@@ -103,11 +103,12 @@ export class ChangeDriver {
   }
 
   async #finish(change: Change, rollout: Rollout): Promise<void> {
-    const result = resultOfRollout(rollout);
+    const failed = await this.#context.results.failedIn([rollout]);
+    const result = failed.length > 0 ? 'FAILED' : resultOfRollout(rollout);
     if (!change.options.undoOnFailure) return await this.#end({ result });
     const why = whyNotFailed(change, rollout);
     if (why === undefined) await this.#end({ result, undoDeclined: await this.#undo(change) });
-    else await this.#end({ result, undoDeclined: result === 'FAILED' ? why : undefined });
+    else await this.#end({ result, undoDeclined: rollout.counts.FAILED > 0 ? why : undefined });
   }
 
   async #announce({ id, by, revision, previousRevision, commit, undo }: Change): Promise<void> {

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { readChanges } from './change-history.js';
+import { ContentResults, type ContentResultsOptions } from './content-results.js';
 
 const revision = 'bbbbbbbbbbbbbbbb';
 const change = { id: 'c1', phase: 'ENDED', publication: 'NEW', revision, startedAt: 1 };
@@ -8,18 +9,23 @@ const change = { id: 'c1', phase: 'ENDED', publication: 'NEW', revision, started
 function rollout(startedAt: number, identity: string, result: 'FAILED' | 'SUCCEEDED', content = revision) {
   const counts = { FAILED: 0, SUCCEEDED: 0, UNFINISHED: 0, [result]: 1 };
   const head = { id: randomUUID(), operation: 'UPDATE', state: 'FINISHED', revision: content };
-  return { ...head, startedAt, counts, results: [{ identity, result }] };
+  return { ...head, startedAt, counts, results: [{ identity, result, reason: 'ACTIVATION_FAILED' }] };
 }
 
 type Rollout = ReturnType<typeof rollout>;
 
 /** @param rollouts newest first */
 async function resultWith(rollouts: readonly Rollout[], unresolved: readonly string[] = []) {
+  const latestResults = ({ results }: Rollout) => results;
+  const results = new ContentResults({ rollouts: { latestResults } } as unknown as ContentResultsOptions);
   const { changes } = await readChanges({
     store: { list: async () => [{ ...change, rollout: rollouts.at(-1)?.id }] },
     revisions: { history: async () => ({ publications: [] }) },
-    rolloutSite: { store: { list: async () => rollouts, latestResults: ({ results }: Rollout) => results } },
-    results: { failedUpdates: async () => unresolved.map((id) => ({ failure: { rollout: id } })) },
+    rolloutSite: { store: { list: async () => rollouts } },
+    results: {
+      failedIn: results.failedIn.bind(results),
+      failedUpdates: async () => unresolved.map((id) => ({ failure: { rollout: id } })),
+    },
   } as unknown as Parameters<typeof readChanges>[0]);
   return changes[0]?.result;
 }
@@ -44,3 +50,17 @@ test('an update with other secrets does not fail a change', async () => {
   const later = rollout(3, 'web1', 'FAILED', `${revision}-9f031498`);
   expect(await resultWith([later, rollout(2, 'web1', 'SUCCEEDED')], [later.id])).toBe('SUCCEEDED');
 });
+
+test('a success with other secrets ends a failure', async () => {
+  expect(await resultWith([rollout(3, 'web1', 'SUCCEEDED', `${revision}-9f031498`), failure])).toBe(
+    'SUCCEEDED',
+  );
+});
+
+test.each(['TIMEOUT', 'CONFIRMATION_MISSED', 'NODE_BUSY', 'SECRET_MISSING'])(
+  '%s does not outlast the failure in the record',
+  async (reason) => {
+    const own = { ...failure, results: failure.results.map((each) => ({ ...each, reason })) };
+    expect([await resultWith([own], [own.id]), await resultWith([own])]).toEqual(['FAILED', 'INCOMPLETE']);
+  },
+);

@@ -5,7 +5,6 @@ import { quote } from '../../../shared/text.js';
 import { ControlError } from '../operator/control-error.js';
 import { type Change, type ChangeResult, excerptOf } from './change.js';
 import type { ChangeContext } from './context.js';
-import { isRepaired } from './repairs.js';
 import { changeIdOf, type History, type Publication } from './revisions/revision-store.js';
 import { isActive, type Rollout } from './rollouts/rollout.js';
 
@@ -14,6 +13,8 @@ type Sources = Pick<ChangeContext, 'store' | 'revisions' | 'rolloutSite' | 'resu
 export interface ListedChange extends Omit<Change, 'options' | 'scope' | 'driver' | 'storeId' | 'base'> {
   readonly result: ChangeResult;
   readonly options?: Change['options'];
+  /** The nodes on which its content has failed in a stored rollout, even if they have other content now. */
+  readonly failedNodes: readonly string[];
   /** The latest undo that has withdrawn it. */
   readonly undoneBy: string | undefined;
 }
@@ -23,7 +24,7 @@ export interface ChangeHistory extends History {
   readonly changes: readonly ListedChange[];
 }
 
-type Known = Omit<ListedChange, 'result' | 'undoneBy'> & Pick<Change, 'result'>;
+type Known = Omit<ListedChange, 'result' | 'undoneBy' | 'failedNodes'> & Pick<Change, 'result'>;
 
 const minPrefixLength = 4;
 
@@ -47,15 +48,20 @@ export async function readChanges({
   const updates = (await rolloutSite.store.list()).filter(
     ({ operation, state }) => operation === 'UPDATE' && state !== 'HIDDEN',
   );
+  // A node can report its failure after the rollout has ended.
   const failing = new Set((await results.failedUpdates()).map(({ failure }) => failure.rollout));
   const changes = known.map(async (change, index) => {
     const replacedAt = known.slice(0, index).findLast(({ publication }) => publication === 'NEW')?.startedAt;
-    const rollouts = rolloutsOf(change, updates, replacedAt);
+    const rollouts = rolloutsOf(change, updates, failing, replacedAt);
     const own = rollouts.find(({ id }) => id === change.rollout);
+    const failedNodes = await results.failedIn(rollouts);
+    const rolloutIds = [change.rollout ?? [], rollouts.map(({ id }) => id)].flat();
+    const hasFailed = failedNodes.length > 0 || rolloutIds.some((id) => failing.has(id));
     return {
       ...change,
       rollout: change.phase === 'ENDED' ? change.rollout : own?.id,
-      result: resultOf(change, rollouts, failing, await isRepaired(rolloutSite.store, rollouts)),
+      result: resultOf(change, rollouts, hasFailed),
+      failedNodes,
       undoneBy: undoOf(change, known)?.id,
     };
   });
@@ -100,21 +106,22 @@ export function findChange({ changes }: ChangeHistory, typed: string): ListedCha
   return found;
 }
 
+/** Returns the result of a change with this rollout, provided that its content has not failed. */
 export function resultOfRollout(rollout: Rollout): ChangeResult {
   const { state, counts } = rollout;
   if (isActive(rollout)) return 'RUNNING';
-  if (counts.FAILED > 0) return 'FAILED';
-  if (state === 'STOPPED' || counts.UNFINISHED > 0) return 'INCOMPLETE';
+  if (state === 'STOPPED' || counts.FAILED > 0 || counts.UNFINISHED > 0) return 'INCOMPLETE';
   return counts.SUCCEEDED > 0 ? 'SUCCEEDED' : 'NO_UPDATES';
 }
 
 /**
  * Returns a change's own rollout and, for a publication, the later updates to the same content, newest first. An update with
- * other secrets does not count, because a secret can fail a good revision.
+ * other secrets counts only if it has succeeded, because a secret can fail a good revision.
  */
 function rolloutsOf(
   change: Known,
   updates: readonly Rollout[],
+  failing: ReadonlySet<string | undefined>,
   replacedAt = Number.POSITIVE_INFINITY,
 ): Rollout[] {
   const later = updates.filter(
@@ -122,27 +129,21 @@ function rolloutsOf(
       withoutSecrets(revision) === change.revision && startedAt >= change.startedAt && startedAt < replacedAt,
   );
   const content = change.plannedRevision ?? later.at(-1)?.revision;
+  const hasSucceeded = (rollout: Rollout) =>
+    resultOfRollout(rollout) === 'SUCCEEDED' && !failing.has(rollout.id);
   const isRelated = (rollout: Rollout) =>
-    change.publication === 'NEW' && later.includes(rollout) && rollout.revision === content;
+    change.publication === 'NEW' &&
+    later.includes(rollout) &&
+    (rollout.revision === content || hasSucceeded(rollout));
   return updates.filter((each) => each.id === change.rollout || isRelated(each));
 }
 
-/**
- * @param failing the rollouts whose nodes have unresolved failures, which can come after the rollout has ended
- * @param wasRepaired true if the content has since succeeded on every node on which it had failed
- */
-function resultOf(
-  change: Known,
-  rollouts: readonly Rollout[],
-  failing: ReadonlySet<string | undefined>,
-  wasRepaired: boolean,
-): ChangeResult {
+function resultOf(change: Known, rollouts: readonly Rollout[], hasFailed: boolean): ChangeResult {
   const own = rollouts.find(({ id }) => id === change.rollout);
   if (own ? isActive(own) : change.phase !== 'ENDED') return 'RUNNING';
   const stored = change.result ?? (change.stop ? 'INCOMPLETE' : 'NO_UPDATES');
   const results = [...rollouts.map(resultOfRollout), ...(own ? [] : [stored])];
-  if (rollouts.some(({ id }) => failing.has(id))) return 'FAILED';
-  if (results.includes('FAILED') && !wasRepaired) return 'FAILED';
+  if (hasFailed || results.includes('FAILED')) return 'FAILED';
   return results.find((result) => result !== 'NO_UPDATES') ?? 'NO_UPDATES';
 }
 

@@ -17,7 +17,14 @@ import type { Rollout } from './rollouts/rollout.js';
 import { liveInstances, watchMembers } from './rollouts/takeover.js';
 import { Scope, type ScopeOptions } from './scope.js';
 import { type ChangeRequest, startChange } from './start-change.js';
-import { noUndoMessage, UndoFinder, type Withdrawal, withdrawalTo } from './undo.js';
+import {
+  type FoundUndo,
+  noUndoMessage,
+  publicationOf,
+  UndoFinder,
+  type Withdrawal,
+  withdrawalTo,
+} from './undo.js';
 
 /** A change as a caller describes it. */
 export interface ChangeDraft extends Pick<ChangeRequest, 'options' | 'allowBreaking'> {
@@ -32,6 +39,8 @@ export interface Undo {
   readonly change: ListedChange;
   readonly target: Publication;
   readonly withdrawal: Withdrawal;
+  /** The options with which the change's revision was last applied. */
+  readonly options: ListedChange['options'];
 }
 
 export interface PageRequest {
@@ -129,29 +138,32 @@ export class Changes {
   async undoOfRollout(rollout: Rollout): Promise<RolloutUndo | undefined> {
     const history = await this.history();
     // The history lists only the publication, even if a later change has continued it.
-    const change = history.changes.find(
+    const published = history.changes.filter(
       ({ revision, publication }) => publication === 'NEW' && rollout.revision.startsWith(revision),
     );
+    // An undo can have published the revision again since.
+    const change =
+      published.find(({ id, startedAt }) => id === rollout.change || startedAt <= rollout.startedAt) ??
+      published.at(-1);
     if (change === undefined) return undefined;
-    const revision = await this.advisedRevision(history, change);
-    const [failed] = revision === undefined ? [] : await this.#context.finder.failedWith(revision);
+    const advised = await this.advisedUndo(history, change);
     return {
       change: this.#olderMember() === undefined ? change.id : undefined,
-      revision,
-      failedOn: failed?.record.identity,
+      revision: advised?.target.id,
+      failedOn: advised?.failedOn,
       declined: history.changes.find(({ id }) => id === rollout.change)?.undoDeclined,
     };
   }
 
   /** Returns the revision to go back to, if the change's content has failed and is still served. */
-  async advisedRevision(history: ChangeHistory, change: ListedChange): Promise<string | undefined> {
+  async advisedUndo(history: ChangeHistory, change: ListedChange): Promise<FoundUndo | undefined> {
     const { finder } = this.#context;
     // Going back further from a revision that an admin went back to needs a decision of theirs.
-    if (history.publications.find(({ id }) => id === change.revision)?.isUndo) return undefined;
+    if (publicationOf(history, change)?.isUndo) return undefined;
     if (!(await finder.failedWith(change.revision)).some(({ servedBy }) => servedBy !== undefined))
       return undefined;
     const found = await finder.find(history, change);
-    return 'target' in found && !isSpent(history, change, found.target) ? found.target.id : undefined;
+    return 'target' in found && !isSpent(history, change, found.target) ? found : undefined;
   }
 
   /** Takes over changes until `close`. Call it once this member has joined. Never rejects. */
@@ -200,7 +212,8 @@ export class Changes {
       throw refuse(
         `change ${shortChange(change.undoneBy ?? '')} has undone it, and another revision was published since`,
       );
-    return { change, target: found.target, withdrawal: withdrawalTo(history, found.target) };
+    const { options } = history.changes.find(({ revision }) => revision === change.revision) ?? change;
+    return { change, target: found.target, withdrawal: withdrawalTo(history, found.target), options };
   }
 
   /** An older member neither continues a change nor indexes its nodes' failures. */

@@ -9,6 +9,7 @@ import type { NodeRecord, RecordedUpdate } from '../model/node-record.js';
 import { MemoryKeyedStore } from '../store/local/memory-keyed-store.js';
 import { BackoffRetries } from './backoff-retries.js';
 import { ContentResults } from './content-results.js';
+import { RolloutStore } from './rollouts/rollout-store.js';
 
 const { signal } = new AbortController();
 const profilesWith = (conf: string, motd = 'hello') =>
@@ -29,6 +30,7 @@ async function open() {
   const revision = () => site.profiles.current.revision;
   const results = new ContentResults({
     store,
+    rollouts: new RolloutStore(store),
     planner: () => site.planner,
     records: async () => [],
     ownRecord: (name) => site.record(name),

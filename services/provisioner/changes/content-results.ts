@@ -3,16 +3,19 @@
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import { type ContentFailure, contentFailureOf } from '../model/content-failure.js';
+import { type ContentFailure, contentFailureOf, isLastingFailure } from '../model/content-failure.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
 import type { NodeRecord } from '../model/node-record.js';
 import type { KeyedEntry, KeyedStore } from '../store/keyed-store.js';
 import type { Planner } from '../updates/plan/planner.js';
 import type { RolloutSite } from './rollouts/context.js';
+import type { Rollout } from './rollouts/rollout.js';
+import type { RolloutStore } from './rollouts/rollout-store.js';
 
 export interface ContentResultsOptions
   extends Pick<RolloutSite, 'records' | 'ownRecord' | 'isGone' | 'revision'> {
   readonly store: KeyedStore;
+  readonly rollouts: Pick<RolloutStore, 'latestResults'>;
   readonly planner: () => Pick<Planner, 'evaluator' | 'firstConfiguration'>;
 }
 
@@ -28,7 +31,7 @@ const space = 'failed-content';
 export const failedContentSchema = z.object({ runId: z.string() });
 
 /** Views read the index at every poll. New machines can fail without limit, and a few suffice to warn of their profile. */
-const maxRead = { update: 2_000, first: 100 };
+const maxRead = { update: 2_000, first: 100, rollouts: 100 };
 const pageSize = 100;
 const failureEvents: readonly string[] = ['UPDATE_FINISHED', 'UPDATE_FAILED', 'ACTIVATION_FAILED'];
 
@@ -37,6 +40,8 @@ export class ContentResults implements EventSink {
   /** The run IDs that could not be stored yet, by key. */
   readonly #unwritten = new Map<string, string>();
   readonly #served = new LRUCache<string, Pick<FailedNode, 'servedBy'>>({ max: 10_000 });
+  /** An answer needs every result of its rollouts, and views ask at every poll. */
+  readonly #failedIn = new LRUCache<string, string[]>({ max: 200 });
 
   constructor(options: ContentResultsOptions) {
     this.#options = options;
@@ -67,6 +72,29 @@ export class ContentResults implements EventSink {
     return this.#read('update');
   }
 
+  /**
+   * Returns the nodes on which the rollouts' content has failed, unless it has succeeded there since. Unlike a record, a
+   * rollout keeps a failure after other content has replaced it.
+   *
+   * @param rollouts of one revision, newest first
+   * @throws the store's error
+   */
+  async failedIn(rollouts: readonly Rollout[]): Promise<string[]> {
+    const relevant = rollouts.slice(0, rollouts.findLastIndex(({ counts }) => counts.FAILED > 0) + 1);
+    const key = JSON.stringify(relevant.map(({ id, counts }) => [id, counts]));
+    const cached = this.#failedIn.get(key);
+    if (cached !== undefined) return cached;
+    const failed = new Set<string>();
+    for (const rollout of relevant.toReversed())
+      for await (const { identity, result, reason } of this.#options.rollouts.latestResults(rollout)) {
+        if (result === 'SUCCEEDED') failed.delete(identity);
+        else if (result === 'FAILED' && isLastingFailure(reason)) failed.add(identity);
+      }
+    const names = [...failed].sort().slice(0, maxRead.rollouts);
+    this.#failedIn.set(key, names);
+    return names;
+  }
+
   /** Returns up to two failed nodes for each profile that still has their content. @throws the store's error */
   async failedProfiles(): Promise<Map<string, string[]>> {
     const profiles = new Map<string, string[]>();
@@ -76,7 +104,7 @@ export class ContentResults implements EventSink {
     return profiles;
   }
 
-  async #read(kind: keyof typeof maxRead): Promise<FailedNode[]> {
+  async #read(kind: 'update' | 'first'): Promise<FailedNode[]> {
     for (const [key, runId] of [...this.#unwritten]) await this.#write(key, runId);
     const prefix = `${kind}/`;
     const failed: FailedNode[] = [];
@@ -111,21 +139,11 @@ export class ContentResults implements EventSink {
 
   async #servedBy(record: NodeRecord, { runId }: ContentFailure): Promise<Pick<FailedNode, 'servedBy'>> {
     const key = [record.identity, runId, record.updatedAt, this.#options.revision()].join(' ');
-    const found = this.#served.get(key) ?? { servedBy: await this.#evaluate(record) };
+    const found = this.#served.get(key) ?? {
+      servedBy: await profileWithFailure(this.#options.planner(), record),
+    };
     this.#served.set(key, found);
     return found;
-  }
-
-  async #evaluate(record: NodeRecord): Promise<string | undefined> {
-    const planner = this.#options.planner();
-    if (record.state !== 'CONFIRMED') {
-      const { result, profile } = await planner.firstConfiguration(record);
-      return result === 'UNCHANGED' ? profile : undefined;
-    }
-    const { profile, supersedes, isInstalled, isFrozen } = await planner.evaluator.content(record);
-    // Without a plan or a delivery, a fix looks like any other edit, so only a revert counts.
-    const isReverted = isInstalled && !record.update?.fingerprint && record.agentFallback === undefined;
-    return supersedes !== undefined || isReverted || isFrozen ? undefined : profile || undefined;
   }
 
   /** Always writes a new version, so that a deletion that was decided earlier fails. */
@@ -142,6 +160,25 @@ export class ContentResults implements EventSink {
       this.#unwritten.set(key, runId);
     }
   }
+}
+
+/**
+ * Returns a failed node's profile in the planner's revision, if that profile has the failed content.
+ *
+ * @throws the store's error
+ */
+export async function profileWithFailure(
+  planner: Pick<Planner, 'evaluator' | 'firstConfiguration'>,
+  record: NodeRecord,
+): Promise<string | undefined> {
+  if (record.state !== 'CONFIRMED') {
+    const { result, profile } = await planner.firstConfiguration(record);
+    return result === 'UNCHANGED' ? profile : undefined;
+  }
+  const { profile, supersedes, isInstalled, isFrozen } = await planner.evaluator.content(record);
+  // Without a plan or a delivery, a fix looks like any other edit, so only a revert counts.
+  const isReverted = isInstalled && !record.update?.fingerprint && record.agentFallback === undefined;
+  return supersedes !== undefined || isReverted || isFrozen ? undefined : profile || undefined;
 }
 
 function keyOf({ state, identity }: NodeRecord): string {

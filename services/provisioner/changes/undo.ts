@@ -9,16 +9,17 @@ import { type Fingerprint, withoutSecret } from '../model/fingerprint.js';
 import type { NodeRecord } from '../model/node-record.js';
 import type { StoredScope } from './change.js';
 import type { ChangeHistory, ListedChange } from './change-history.js';
-import type { FailedNode } from './content-results.js';
+import { type FailedNode, profileWithFailure } from './content-results.js';
 import type { ChangeContext } from './context.js';
 import { changeIdOf, type Publication } from './revisions/revision-store.js';
 
-export type UndoTarget = { readonly target: Publication } | { readonly whyNone: string };
+export interface FoundUndo {
+  readonly target: Publication;
+  /** A node on which the target's content has failed too. */
+  readonly failedOn?: string | undefined;
+}
 
-type Undoable = Pick<
-  ListedChange,
-  'id' | 'revision' | 'publication' | 'startedAt' | 'undo' | 'previousRevision'
->;
+export type UndoTarget = FoundUndo | { readonly whyNone: string };
 
 export interface Withdrawal {
   /** Newest first. */
@@ -45,15 +46,17 @@ export class UndoFinder {
     return failed.filter(({ failure }) => withoutSecrets(failure.revision) === revision);
   }
 
-  /** Returns the latest revision before the change that has worked on its failed nodes, or that has not failed if it has none. */
-  async find(history: ChangeHistory, change: Undoable): Promise<UndoTarget> {
-    const failed = await this.failedWith(change.revision);
-    if (failed.length === 0) return targetWithoutFailures(history, change);
-    const runs = failed.map(({ failure }) => failure.runId);
+  /**
+   * Returns the latest revision before the change that has worked on its failed nodes. If no node has failed, it returns the
+   * latest one that has not failed.
+   */
+  async find(history: ChangeHistory, change: ListedChange): Promise<UndoTarget> {
+    const unresolved = await this.#context.results.failedUpdates();
+    const runs = unresolved.map(({ failure }) => failure.runId);
+    const results = history.changes.map(({ result }) => result);
     const inUse = this.#context.rolloutSite.revision();
-    const key = JSON.stringify([history.version, inUse, change.id, runs]);
-    const records = failed.map(({ record }) => record);
-    const search = this.#searches.get(key) ?? this.#search(history, change, records);
+    const key = JSON.stringify([history.version, inUse, change.id, runs, results]);
+    const search = this.#searches.get(key) ?? this.#choose(history, change, unresolved);
     this.#searches.set(key, search);
     search.catch(() => this.#searches.delete(key));
     const found = await search;
@@ -63,8 +66,57 @@ export class UndoFinder {
     return await this.find(history, change);
   }
 
-  async #search(history: ChangeHistory, change: Undoable, nodes: readonly NodeRecord[]): Promise<UndoTarget> {
-    const working = await this.#workingContent(history, nodes);
+  /** Returns the nodes whose failure still counts against the change's revision. */
+  async failedNodes(history: ChangeHistory, change: ListedChange): Promise<NodeRecord[]> {
+    const { publisher, rolloutSite } = this.#context;
+    const unresolved = await this.failedWith(change.revision);
+    // A later update replaces the failure in a node's record.
+    const replaced = change.failedNodes.filter(
+      (name) => !unresolved.some(({ record }) => record.identity === name),
+    );
+    const others = replaced.length > 0 ? await rolloutSite.records(replaced) : [];
+    const failed = unresolved.filter(({ servedBy }) => servedBy !== undefined).map(({ record }) => record);
+    const doubtful = [
+      ...unresolved.filter(({ servedBy }) => servedBy === undefined).map(({ record }) => record),
+      ...others.filter(({ state }) => state === 'CONFIRMED'),
+    ];
+    const publication = history.publications.find(({ id }) => id === change.revision);
+    const candidate = publication && doubtful.length > 0 ? await publisher.open(publication) : undefined;
+    for (const record of doubtful) {
+      // The node runs this revision's content if the cause has gone, such as a secret that was reverted.
+      const verdict = await candidate?.planner.evaluator.content(record);
+      if (!verdict?.isInstalled || currentFallback(record) !== undefined) failed.push(record);
+    }
+    return failed;
+  }
+
+  async #choose(
+    history: ChangeHistory,
+    change: ListedChange,
+    unresolved: readonly FailedNode[],
+  ): Promise<UndoTarget> {
+    const nodes = await this.failedNodes(history, change);
+    const found =
+      nodes.length === 0
+        ? targetWithoutFailures(history, change)
+        : await this.#search(history, change, nodes);
+    if ('whyNone' in found) return found;
+    const others = unresolved.filter(
+      ({ record }) => !nodes.some(({ identity }) => identity === record.identity),
+    );
+    const candidate = others.length > 0 ? await this.#context.publisher.open(found.target) : undefined;
+    if (candidate === undefined) return found;
+    for (const { record } of others)
+      if (await profileWithFailure(candidate.planner, record)) return { ...found, failedOn: record.identity };
+    return found;
+  }
+
+  async #search(
+    history: ChangeHistory,
+    change: ListedChange,
+    nodes: readonly NodeRecord[],
+  ): Promise<UndoTarget> {
+    const working = await this.#workingContent(history, change, nodes);
     const own = history.publications.find(({ id }) => id === change.revision);
     if (own && (await this.#workedOn(history, own, nodes, working)).length === nodes.length)
       return {
@@ -79,19 +131,27 @@ export class UndoFinder {
       if (worked.length > 0 && covered.size === nodes.length && !hasFailed(history, target))
         return { target };
     }
-    return { whyNone: 'no earlier revision in the history has worked on the failed nodes' };
+    return { whyNone: 'no earlier revision in the history is known to have worked on the failed nodes' };
   }
 
   /** Renders each node's working revision with today's secrets and facts, as the revisions to compare will be. */
   async #workingContent(
-    { publications }: ChangeHistory,
+    history: ChangeHistory,
+    change: ListedChange,
     nodes: readonly NodeRecord[],
   ): Promise<WorkingContent> {
+    const { publications } = history;
+    const upToChange = [change.revision, ...publicationsBefore(history, change).map(({ id }) => id)];
+    // The undo also withdraws a later revision that the node has confirmed.
+    const revisionOf = (record: NodeRecord) =>
+      [workingRevision(record), withoutSecrets(record.previousRevision ?? '')].find((id = '') =>
+        upToChange.includes(id),
+      );
     const content = new Map<string, Fingerprint | undefined>();
-    for (const revision of new Set(nodes.map(workingRevision))) {
+    for (const revision of new Set(nodes.map(revisionOf))) {
       const publication = publications.find(({ id }) => id === revision);
       const candidate = publication && (await this.#context.publisher.open(publication));
-      for (const record of nodes.filter((each) => workingRevision(each) === revision))
+      for (const record of nodes.filter((each) => revisionOf(each) === revision))
         content.set(record.identity, await candidate?.planner.evaluator.fingerprint(record, false));
     }
     return content;
@@ -136,11 +196,14 @@ export function noUndoMessage({ id }: ListedChange, why: string): string {
   return `cannot undo change ${shortChange(id)}: ${why}. To choose a revision yourself, see "slipway profiles history"`;
 }
 
-function targetWithoutFailures(history: ChangeHistory, change: Undoable): UndoTarget {
+function targetWithoutFailures(history: ChangeHistory, change: ListedChange): UndoTarget {
   const { revision, publication, undo, previousRevision } = change;
   if (publication !== 'NEW') {
     const own = history.publications.find(({ id }) => id === revision);
-    const origin = own === undefined ? '' : `; change ${shortChange(changeIdOf(own))} published that one`;
+    const origin =
+      own === undefined
+        ? ''
+        : `; change ${shortChange(changeIdOf(own))} published the revision that it delivered`;
     return { whyNone: `it published no new revision${origin}` };
   }
   if (previousRevision === '') return { whyNone: 'no earlier revision is stored' };
@@ -151,16 +214,27 @@ function targetWithoutFailures(history: ChangeHistory, change: Undoable): UndoTa
   return target ? { target } : { whyNone: 'every earlier revision has failed, or none is stored' };
 }
 
-/** Returns the publications of other revisions before the change, newest first. */
-function publicationsBefore({ publications }: ChangeHistory, change: Undoable): Publication[] {
-  const own =
+/** Returns the change's own publication, or the one that it has continued. */
+export function publicationOf(
+  { publications }: ChangeHistory,
+  change: ListedChange,
+): Publication | undefined {
+  return (
     publications.find((each) => changeIdOf(each) === change.id) ??
-    publications.find(({ id, at }) => id === change.revision && at <= change.startedAt);
-  return publications.filter(({ id, sequence }) => sequence < (own?.sequence ?? 0) && id !== change.revision);
+    publications.find(({ id, at }) => id === change.revision && at <= change.startedAt)
+  );
+}
+
+/** Returns the publications of other revisions before the change, newest first. */
+function publicationsBefore(history: ChangeHistory, change: ListedChange): Publication[] {
+  const own = publicationOf(history, change);
+  return history.publications.filter(
+    ({ id, sequence }) => sequence < (own?.sequence ?? 0) && id !== change.revision,
+  );
 }
 
 /** Returns true if the publication's change has failed or was undone. */
-export function hasFailed({ changes }: ChangeHistory, publication: Publication): boolean {
+function hasFailed({ changes }: ChangeHistory, publication: Publication): boolean {
   const change = changes.find(({ id }) => id === changeIdOf(publication));
   return change?.result === 'FAILED' || change?.undoneBy !== undefined;
 }

@@ -391,7 +391,7 @@ const table = {
     title: 'frozen',
     meaning:
       "The node's profile has `defer`. The node keeps its files and its renewals, and rollouts skip it. Ends when no profile defers it",
-    advice: step('EDIT_PROFILES', 'To update the node again, revert the edit that deferred it'),
+    advice: causes.FROZEN.remedy,
     isPlanResult: true,
     blocksUpdates: true,
     detect: assessment.frozen,

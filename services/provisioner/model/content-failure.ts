@@ -48,6 +48,11 @@ function failedFirstConfiguration({
   return { runId: rollbacks.runId, reason, revision };
 }
 
+/** Returns true if a failure counts against its content even after the node's record has dropped it. */
+export function isLastingFailure(reason: string): boolean {
+  return concernsContent(reason) && !findCause(reason)?.isOverdue;
+}
+
 function concernsContent(reason: string): boolean {
   return findCause(reason)?.rollout === undefined;
 }

@@ -109,6 +109,7 @@ export function createContentResults(base: Base, later: Later): ContentResults {
   return new ContentResults({
     ...recordAccess(base),
     store: base.keyedStore,
+    rollouts: new RolloutStore(base.keyedStore),
     planner: () => later().planner,
   });
 }

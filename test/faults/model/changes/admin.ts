@@ -122,6 +122,16 @@ export class Admin {
     });
   }
 
+  /** Returns what the undo of a change would do, without running it. */
+  previewUndo(id: string) {
+    return this.#command(async ({ changes }) => {
+      const { change, target, options } = await changes.proposeUndo(id, signal);
+      const advised = await changes.advisedUndo(await changes.history(), change);
+      const revision = this.#ledger.accepted.find(({ revisionId }) => revisionId === target.id)?.revision;
+      return { revision, options, failedOn: advised?.failedOn };
+    });
+  }
+
   stop(change: Intent): Promise<ListedChange | Failure> {
     this.#ledger.note(`stop ${nameOf(change)}`);
     change.stoppedAt ??= Number.POSITIVE_INFINITY;
@@ -155,7 +165,7 @@ export class Admin {
     const advice = [];
     for (const listed of history.changes) {
       if (listed.result !== 'FAILED' || listed.undoneBy !== undefined) continue;
-      const revisionId = await changes.advisedRevision(history, listed);
+      const revisionId = (await changes.advisedUndo(history, listed))?.target.id;
       const change = ledger.intents.get(listed.id);
       const target = ledger.accepted.find((each) => each.revisionId === revisionId);
       if (change === undefined || target === undefined) continue;

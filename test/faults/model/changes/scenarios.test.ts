@@ -90,7 +90,24 @@ describe('a failed change with --undo-on-failure', () => {
     const id = await apply(scene, { web: 'web 1' }, { undoOnFailure, waitMs: 30_000 });
     await scene.until(() => scene.observer.changes.get(id)?.phase === 'ENDED', 'the end of the change');
     expect((await scene.admin.checkAdvice()).get(id)).toEqual(firstRevision);
-    await expectKept(scene, id, { declined: /outage/, advised: undefined });
+    expect(await listed(scene, id)).toMatchObject({
+      result: 'FAILED',
+      undoDeclined: expect.stringMatching(/outage/),
+    });
+    await scene.settle();
+    expect(configsOf(scene)).toEqual(['db 0', 'web 1', 'web 0']);
+    expect(await listed(scene, id)).toMatchObject({ result: 'INCOMPLETE', undoneBy: undefined });
+    expect(await scene.admin.checkAdvice()).toEqual(new Map());
+  });
+
+  test('is not undone after a timeout because its revision has failed in an earlier change', async () => {
+    const scene = await Scene.open({ nodes });
+    const edit = { web: 'web 1 fails on web2' };
+    await applyAndSettle(scene, edit, { undoOnFailure });
+    const act = () => scene.switchOff('web1', 100_000);
+    scene.simulation.faults.at('web1', 'Restart', 1, { kind: 'DO', when: 'DONE', act });
+    const id = await applyAndSettle(scene, edit, { undoOnFailure, waitMs: 30_000 });
+    expect((await listed(scene, id)).undoDeclined).toMatch(/outage/);
   });
 
   test('is not undone if the replaced revision has failed too', async () => {
@@ -109,7 +126,7 @@ describe('a failed change with --undo-on-failure', () => {
     await scene.settle();
     await apply(scene, { web: 'web 2 fails on web2' }, { undoOnFailure });
     await scene.settle();
-    expect((await scene.admin.history()).changes[0]?.undoDeclined).toMatch(/has failed too/);
+    expect((await scene.admin.history()).changes[0]?.undoDeclined).toMatch(/has failed on web1/);
     expect(configsOf(scene)).toEqual(['db 0', 'web 2 fails on web2', 'web 0']);
   });
 
@@ -123,6 +140,70 @@ describe('a failed change with --undo-on-failure', () => {
     expect(await scene.admin.undoAsAdvised()).toMatchObject({ undo: { of: id } });
     await scene.settle();
     expect(configsOf(scene)).toEqual(['db 0', 'web 0', 'web 0', 'cache 0']);
+  });
+});
+
+test.each<[string, (scene: Scene) => Promise<unknown>]>([
+  [
+    'a node has confirmed it late',
+    async (scene) => {
+      const act = () => scene.switchOff('web2', 100_000);
+      scene.simulation.faults.at('web2', 'Restart', 1, { kind: 'DO', when: 'DONE', act });
+      await apply(scene, { web: 'web 1' }, { waitMs: 30_000 });
+      await scene.simulation.advance(200_000);
+    },
+  ],
+  [
+    'a secret has failed with it and was reverted',
+    async (scene) => {
+      for (const secret of ['secret 1 is bad', 'secret 0']) {
+        scene.setSecret(secret);
+        await scene.simulation.advance(reloadMs);
+        await applyAndSettle(scene, { web: 'web 1' });
+      }
+    },
+  ],
+])('a revision can be undone and returned to although %s', async (_, prepare) => {
+  const scene = await Scene.open({ nodes });
+  await prepare(scene);
+  const good = scene.ledger.current ?? expect.fail();
+  expect(await scene.admin.previewUndo(good.id)).toMatchObject({ revision: firstRevision });
+  await applyAndSettle(scene, { web: 'web 2 is bad' }, { undoOnFailure });
+  expect(scene.ledger.current).toMatchObject({ revision: good.revision, undo: { isAutomatic: true } });
+});
+
+describe('the printed undo', () => {
+  test.each([
+    ['fails on the same node', { web: 'web 2' }],
+    ['repairs the node', { db: 'db 2' }],
+  ])('keeps its revision if a later change %s', async (_, edit) => {
+    const scene = await Scene.open({ nodes });
+    await applyAndSettle(scene, { db: 'db 1 is bad' }, only('web1'));
+    const id = await applyAndSettle(scene, { web: 'web 1' });
+    await applyAndSettle(scene, edit);
+    expect(await scene.admin.previewUndo(id)).toMatchObject({ revision: firstRevision });
+  });
+
+  test('names a node on which its revision has failed, and is followed by the next undo', async () => {
+    const scene = await Scene.open({ nodes });
+    await applyAndSettle(scene, { web: 'web 1 fails on web2' });
+    const id = await applyAndSettle(scene, { web: 'web 2 is bad' });
+    expect(await scene.admin.previewUndo(id)).toMatchObject({ failedOn: 'web2' });
+    for (const config of ['web 1 fails on web2', 'web 0']) {
+      await scene.admin.undoAsAdvised();
+      await scene.settle();
+      expect(configsOf(scene)).toEqual(['db 0', config, 'web 0']);
+    }
+  });
+
+  test('takes its pace from the last step of a filtered change', async () => {
+    const scene = await Scene.open({ nodes });
+    const id = await applyAndSettle(scene, { web: 'web 1 fails on web2' }, only('web1'));
+    await applyAndSettle(scene, {}, { batchSize: 1 });
+    expect(await scene.admin.previewUndo(id)).toMatchObject({
+      options: { batchSize: 1 },
+      failedOn: undefined,
+    });
   });
 });
 
@@ -201,6 +282,52 @@ test('a filter by health keeps its nodes when the other member takes over', asyn
   expect(configsOf(scene)).toEqual(['db 0', 'web 2', 'web 0']);
 });
 
+describe('a machine in its first configuration', () => {
+  async function openWhileBooting() {
+    const scene = await Scene.open({ nodes, restartDelayMs: () => 10_000 });
+    await scene.addMachine('web3');
+    await scene.until(() => scene.ledger.deliveriesTo('web3').length > 0, 'its first delivery');
+    return scene;
+  }
+
+  test('matches a filter by profile', async () => {
+    const scene = await openWhileBooting();
+    const filter = { selection: { profiles: ['web'] }, names: ['web1', 'web2', 'web3'] };
+    await apply(scene, { web: 'web 1' }, { filter });
+    await scene.settle();
+    expect(configsOf(scene)).toEqual(['db 0', 'web 1', 'web 1', 'web 1']);
+  });
+
+  test('receives no later change that excludes it', async () => {
+    const scene = await openWhileBooting();
+    await apply(scene, { web: 'web 1' }, only('web3'));
+    await scene.simulation.advance(2_000);
+    await apply(scene, { web: 'web 2' }, only('web1'));
+    await scene.settle();
+    expect(configsOf(scene)).toEqual(['db 0', 'web 2', 'web 0', 'web 0']);
+  });
+
+  test.each([
+    [{ web: 'web 2 fails on web1' }, 'web 0'],
+    [{ db: 'db 2' }, 'web 1'],
+  ])('that is switched off and returns after the edit %j has "%s"', async (edit, config) => {
+    const scene = await openWhileBooting();
+    const { simulation } = scene;
+    await apply(scene, { web: 'web 1' }, { batchSize: 1 });
+    await scene.until(() => simulation.nodes.every((node) => simulation.confirmed(node)), 'its confirmation');
+    await simulation.advance(3_000);
+    scene.switchOff('web3', 400_000);
+    await simulation.advance(300_000);
+    await apply(scene, edit, only('web1'));
+    await scene.settle();
+    expect(configsOf(scene)).toEqual(['db 0', 'web 1', 'web 1', config]);
+  });
+});
+
+function only(name: string): ApplyOptions {
+  return { filter: { selection: { match: name }, names: [name] } };
+}
+
 /** Edits the current revision, and returns the ID of the change. */
 async function apply(scene: Scene, edit: Partial<Revision>, options: ApplyOptions = {}): Promise<string> {
   const change = await scene.admin.apply(
@@ -208,6 +335,16 @@ async function apply(scene: Scene, edit: Partial<Revision>, options: ApplyOption
     options,
   );
   return typeof change === 'string' ? expect.fail(`the change was refused: ${change}`) : change.id;
+}
+
+async function applyAndSettle(
+  scene: Scene,
+  edit: Partial<Revision>,
+  options: ApplyOptions = {},
+): Promise<string> {
+  const id = await apply(scene, edit, options);
+  await scene.settle();
+  return id;
 }
 
 async function listed(scene: Scene, id: string): Promise<ListedChange> {

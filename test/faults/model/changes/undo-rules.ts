@@ -100,7 +100,10 @@ function obstacleOf(
   if ((change.stoppedAt ?? now) < now) return 'it was stopped';
   if (ledger.isDisturbedSince(now + 1, 'PAUSE')) return 'the site is paused';
   if (ledger.isDisturbedSince(change.at, 'RESTORE')) return 'the store was restored';
-  if (failedWith(replaced.revisionId).length > 0) return 'the replaced revision has failed too';
+  // After a bad secret is reverted, its node runs exactly what the replaced revision gives it.
+  const lacksReplaced = (identity: string) =>
+    !isSame(ledger.onDisk(identity), ledger.wanted(replaced.revision, identity));
+  if (failedWith(replaced.revisionId).some(lacksReplaced)) return 'the replaced revision has failed too';
   if (replaced.revision.frozen.some((identity) => !change.revision.frozen.includes(identity)))
     return 'the replaced revision would defer a configured node';
   const isReloading = now - (ledger.secrets.at(-1)?.at ?? 0) < reloadMs;

@@ -137,6 +137,8 @@ export interface Change {
   undoneBy: string;
   /** If it has failed, and the failed content is still served: the revision to which its undo goes back. Empty if there is none. */
   undoRevision: string;
+  /** Another node on which the content of `undo_revision` has failed. Otherwise empty. */
+  undoFailedOn: string;
 }
 
 /** The request for ProposeUndo. */
@@ -159,6 +161,18 @@ export interface ProposeUndoResponse {
   withdrawn: Change[];
   /** The git commit of the candidate. It may be empty. */
   commit: string;
+  /** The options to pass unless the admin chooses others. Not set if the revision was published with PublishRevision. */
+  defaults: UndoDefaults | undefined;
+}
+
+/** The pace at which a change's revision was last applied, so that its undo disrupts no more nodes at once. */
+export interface UndoDefaults {
+  /** As in ChangeOptions. */
+  batchSize: number;
+  /** As in ChangeOptions. */
+  batchPercent: number;
+  /** As in ChangeOptions, but no shorter than the default. */
+  wait: Duration | undefined;
 }
 
 /** The request for PlanChange. */
@@ -185,7 +199,7 @@ export interface PlanChangeResponse {
   omitted: number;
   /** As in PlanCandidateResponse. It includes machines that are about to confirm their configuration. */
   broken: BrokenNode[];
-  /** The nodes that `plan` selects, but that are outside the scope. */
+  /** The nodes that need an update, but that are outside the scope. */
   outOfScope: string[];
   /**
    * The waiting, refused and failed machines that the revision would configure. Their plans have the paths that they gain.
@@ -613,6 +627,7 @@ function createBaseChange(): Change {
     automatic: false,
     undoneBy: "",
     undoRevision: "",
+    undoFailedOn: "",
   };
 }
 
@@ -689,6 +704,9 @@ export const Change: MessageFns<Change> = {
     }
     if (message.undoRevision !== undefined && message.undoRevision !== "") {
       writer.uint32(194).string(message.undoRevision);
+    }
+    if (message.undoFailedOn !== undefined && message.undoFailedOn !== "") {
+      writer.uint32(202).string(message.undoFailedOn);
     }
     return writer;
   },
@@ -898,6 +916,14 @@ export const Change: MessageFns<Change> = {
             message.undoRevision = reader.string();
             continue;
           }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.undoFailedOn = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -941,6 +967,7 @@ export const Change: MessageFns<Change> = {
     message.automatic = object.automatic ?? false;
     message.undoneBy = object.undoneBy ?? "";
     message.undoRevision = object.undoRevision ?? "";
+    message.undoFailedOn = object.undoFailedOn ?? "";
     return message;
   },
 };
@@ -1001,7 +1028,7 @@ export const ProposeUndoRequest: MessageFns<ProposeUndoRequest> = {
 };
 
 function createBaseProposeUndoResponse(): ProposeUndoResponse {
-  return { proposal: undefined, change: undefined, withdrawn: [], commit: "" };
+  return { proposal: undefined, change: undefined, withdrawn: [], commit: "", defaults: undefined };
 }
 
 export const ProposeUndoResponse: MessageFns<ProposeUndoResponse> = {
@@ -1017,6 +1044,9 @@ export const ProposeUndoResponse: MessageFns<ProposeUndoResponse> = {
     }
     if (message.commit !== undefined && message.commit !== "") {
       writer.uint32(34).string(message.commit);
+    }
+    if (message.defaults !== undefined) {
+      UndoDefaults.encode(message.defaults, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -1066,6 +1096,14 @@ export const ProposeUndoResponse: MessageFns<ProposeUndoResponse> = {
             message.commit = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.defaults = UndoDefaults.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1091,6 +1129,88 @@ export const ProposeUndoResponse: MessageFns<ProposeUndoResponse> = {
       : undefined;
     message.withdrawn = object.withdrawn?.map((e) => Change.fromPartial(e)) || [];
     message.commit = object.commit ?? "";
+    message.defaults = (object.defaults !== undefined && object.defaults !== null)
+      ? UndoDefaults.fromPartial(object.defaults)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseUndoDefaults(): UndoDefaults {
+  return { batchSize: 0, batchPercent: 0, wait: undefined };
+}
+
+export const UndoDefaults: MessageFns<UndoDefaults> = {
+  encode(message: UndoDefaults, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.batchSize !== undefined && message.batchSize !== 0) {
+      writer.uint32(8).int32(message.batchSize);
+    }
+    if (message.batchPercent !== undefined && message.batchPercent !== 0) {
+      writer.uint32(17).double(message.batchPercent);
+    }
+    if (message.wait !== undefined) {
+      Duration.encode(message.wait, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UndoDefaults {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUndoDefaults();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.batchSize = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) {
+              break;
+            }
+
+            message.batchPercent = reader.double();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.wait = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<UndoDefaults>): UndoDefaults {
+    return UndoDefaults.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<UndoDefaults>): UndoDefaults {
+    const message = createBaseUndoDefaults();
+    message.batchSize = object.batchSize ?? 0;
+    message.batchPercent = object.batchPercent ?? 0;
+    message.wait = (object.wait !== undefined && object.wait !== null) ? Duration.fromPartial(object.wait) : undefined;
     return message;
   },
 };

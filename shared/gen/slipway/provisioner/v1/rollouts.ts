@@ -222,7 +222,11 @@ export interface Rollout {
     | string
     | undefined;
   /** Set together with `undo_revision`, unless a member is older than 0.6.0: the ID of the change to pass to ProposeUndo. */
-  undoChange?: string | undefined;
+  undoChange?:
+    | string
+    | undefined;
+  /** Another node on which the content of `undo_revision` has failed, if there is one. */
+  undoFailedOn?: string | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */
@@ -433,6 +437,7 @@ function createBaseRollout(): Rollout {
     undoRevision: undefined,
     change: undefined,
     undoChange: undefined,
+    undoFailedOn: undefined,
   };
 }
 
@@ -536,6 +541,9 @@ export const Rollout: MessageFns<Rollout> = {
     }
     if (message.undoChange !== undefined) {
       writer.uint32(266).string(message.undoChange);
+    }
+    if (message.undoFailedOn !== undefined) {
+      writer.uint32(274).string(message.undoFailedOn);
     }
     return writer;
   },
@@ -817,6 +825,14 @@ export const Rollout: MessageFns<Rollout> = {
             message.undoChange = reader.string();
             continue;
           }
+          case 34: {
+            if (tag !== 274) {
+              break;
+            }
+
+            message.undoFailedOn = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -867,6 +883,7 @@ export const Rollout: MessageFns<Rollout> = {
     message.undoRevision = object.undoRevision ?? undefined;
     message.change = object.change ?? undefined;
     message.undoChange = object.undoChange ?? undefined;
+    message.undoFailedOn = object.undoFailedOn ?? undefined;
     return message;
   },
 };

@@ -14,9 +14,9 @@ export const ChangeResult = {
   RUNNING: "RUNNING",
   /** SUCCEEDED - Its rollout has updated at least one node, and has left none failed or unfinished. */
   SUCCEEDED: "SUCCEEDED",
-  /** FAILED - An update to its revision has failed. */
+  /** FAILED - Its content has failed on a node, or a node's answer is overdue. */
   FAILED: "FAILED",
-  /** INCOMPLETE - It stopped early, or some nodes were absent, but none has failed. */
+  /** INCOMPLETE - It stopped early, or some nodes were absent, busy or late, but its content has not failed. */
   INCOMPLETE: "INCOMPLETE",
   /** NO_UPDATES - It has updated no node, because none in its scope needed that. */
   NO_UPDATES: "NO_UPDATES",

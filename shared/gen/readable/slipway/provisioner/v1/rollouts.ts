@@ -204,7 +204,11 @@ export interface Rollout {
     | string
     | undefined;
   /** Set together with `undo_revision`, unless a member is older than 0.6.0: the ID of the change to pass to ProposeUndo. */
-  undoChange?: string | undefined;
+  undoChange?:
+    | string
+    | undefined;
+  /** Another node on which the content of `undo_revision` has failed, if there is one. */
+  undoFailedOn?: string | undefined;
 }
 
 /** A step of a rollout. Exactly one field is set. Entries never change. */
