@@ -31,7 +31,7 @@ process.exitCode = await runSlipway(args, {
   ask: isatty(0) ? async (question) => (await import('./ask.js')).ask(question, process) : undefined,
   now: () => new Date(),
   env: process.env,
-  columns: process.stdout.isTTY ? process.stdout.columns : undefined,
+  columns: process.stdout.isTTY ? process.stdout.columns || 80 : undefined,
   errColumns: process.stderr.isTTY ? process.stderr.columns || 80 : undefined,
   timeZone: undefined,
   onStop: (callback) => {
