@@ -448,6 +448,39 @@ test('a restore brings the history back, and asks for apply before the site open
   expect(readdirSync(site.directory)).not.toContain('pending-restore');
 });
 
+test('after a restore, an undo does not go back to an old freeze', {
+  tags: 'extended',
+  timeout,
+}, async () => {
+  const { site, admin } = await startWellSite();
+  const freeze = '  - { name: frozen, match: { identity: n1.test }, defer: until the audit }';
+  admin.write({ 'profiles.yaml': profiles.replace('profiles:', `profiles:\n${freeze}`) });
+  expect(await admin.apply('--allow-breaking')).toMatchObject({ code: 0 });
+  admin.write({ ...files, 'templates/motd': 'second' });
+  await admin.apply();
+  const backup = join(admin.checkout, 'backup.tar.gz');
+  await site.run('backup', backup, '--site', site.directory);
+  admin.write({ 'templates/motd': 'third' });
+  await admin.apply();
+  await site.provisioner.end('SIGTERM');
+  await site.discovery.end('SIGTERM');
+  expect(await slipway(['restore', backup, site.directory, '--force'])).toMatchObject({ code: 0 });
+  await site.startDiscovery();
+  await site.startProvisioner();
+  await eventually(
+    'a check-in',
+    async () => (await site.record('n1.test'))?.installation?.condition === 'UNKNOWN',
+  );
+
+  admin.write({ 'templates/motd': 'bad' });
+  const failed = await admin.apply('--match', 'n1.test');
+  expect([failed.code, failed.undoChange]).toEqual([1, undefined]);
+  expect(await admin.cli(['apply', '--yes', '--undo', failed.change])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('no earlier revision in the history is known to have worked'),
+  });
+});
+
 test('a large revision publishes, and a slow candidate stops no renewal', {
   timeout,
   tags: 'extended',

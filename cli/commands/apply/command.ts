@@ -39,7 +39,7 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
     .addOption(
       new Option(
         '--undo <CHANGE>',
-        'withdraw a change, and update only the nodes that have received it',
+        'withdraw a change, and update only the nodes that have received it, by default at the pace of that change',
       ).conflicts(['revision', 'undoOnFailure']),
     )
     .option('--undo-on-failure', 'let the provisioner undo the change if its failures stop the rollout')

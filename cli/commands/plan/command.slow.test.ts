@@ -8,7 +8,7 @@ import { readCheckout } from '../../site/checkout.js';
 
 const profiles = (text: string) =>
   `profiles: [{ name: web, match: { identity: "*" }, files: [{ path: /etc/a, content: ${text} }] }]`;
-const note = /local edits.*\n"slipway apply --dry-run" shows them/;
+const note = /edited files.*\n"slipway apply --dry-run" shows them/;
 
 /** Runs the command in a directory with these profiles, against a site whose revision has the text "one". */
 async function plan(local: string | undefined, flags: readonly string[] = [], isPublishing = true) {
@@ -48,5 +48,5 @@ test.each([
   ['the site does not publish', profiles('two'), false],
 ])('says nothing if %s', async (_, local, isPublishing) => {
   const { code, out, err } = await plan(local, [], isPublishing);
-  expect({ code, out, err }).toEqual({ code: 0, out: expect.not.stringContaining('local edits'), err: '' });
+  expect({ code, out, err }).toEqual({ code: 0, out: expect.not.stringContaining('edited files'), err: '' });
 });

@@ -86,7 +86,7 @@ async function showPlan(identity: string | undefined, options: Options, terminal
 
 function localEditsNote(options: Options): string {
   const command = joinWords(['slipway', 'apply', '--dry-run', ...connectionWords(options)]);
-  return `the plan leaves out the local edits, which differ from the current revision.\n"${printable(command)}" shows them`;
+  return `the plan leaves out the edited files in this directory, which differ from the current revision.\n"${printable(command)}" shows them`;
 }
 
 function printDocument(plan: Plan, terminal: Terminal): Promise<void> {

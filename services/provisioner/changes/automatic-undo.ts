@@ -21,6 +21,8 @@ export function whyNotFailed({ isStopped }: Change, rollout: Rollout): string | 
   if (isStopped || stop?.reason === 'OPERATOR' || rollout.resumedBy !== '')
     return 'an operator has stopped or resumed its rollout';
   if (stop === undefined) return 'its failures did not reach the limit of --max-failures';
+  if (['PAUSED', 'NOT_READY'].includes(stop.reason))
+    return 'its rollout stopped because the site was paused or not ready';
   return failureStops.includes(stop.reason)
     ? undefined
     : `its rollout stopped for another reason (${stop.reason})`;
@@ -29,7 +31,7 @@ export function whyNotFailed({ isStopped }: Change, rollout: Rollout): string | 
 /** Call it once the change's rollout has ended in failure. @throws the store's error */
 export async function decideUndo(
   context: Pick<ChangeContext, 'publisher' | 'isPaused' | 'watchingSince'>,
-  finder: Pick<UndoFinder, 'failedWith' | 'failedNodes' | 'find'>,
+  finder: Pick<UndoFinder, 'failedWith' | 'failedNodes' | 'hasFailed' | 'find'>,
   history: ChangeHistory,
   change: Change,
 ): Promise<UndoDecision> {
@@ -46,9 +48,7 @@ export async function decideUndo(
   const earlierChange = findChange(history, changeIdOf(replaced));
   const [failedEarlier] = await finder.failedNodes(history, earlierChange);
   if (failedEarlier !== undefined) return { declined: `${earlier} has failed on ${failedEarlier.identity}` };
-  // Once a rollout has been deleted, only its result is known.
-  if (earlierChange.result === 'FAILED' && earlierChange.failedNodes.length === 0)
-    return { declined: `${earlier} has failed too` };
+  if (await finder.hasFailed(history, replaced)) return { declined: `${earlier} has failed too` };
   const candidate = await context.publisher.open(replaced);
   if (candidate === undefined) return { declined: `${earlier} does not load` };
   const isUndoTarget = async () => {
@@ -58,11 +58,12 @@ export async function decideUndo(
   for (const { record, failure } of failed) {
     const { isInstalled, isFrozen } = await candidate.planner.evaluator.content(record);
     // A node whose agent has fallen back keeps the new files, so only the search of a manual undo can tell.
+    // A freeze passes here, so that the guard of the publication can name it.
     const hasWorked =
       failure.failureCause === 'AGENT_FELL_BACK' ? await isUndoTarget() : isInstalled || isFrozen;
     if (!hasWorked)
       return {
-        declined: `${earlier} has not worked on ${record.identity} with today's secrets and facts, so check those too`,
+        declined: `${earlier} does not give ${record.identity} what it had; the cause may be today's secrets or facts, an earlier change or a restore`,
       };
   }
   return { target: replaced };

@@ -12,10 +12,11 @@ import { decideUndo, whyNotFailed } from './automatic-undo.js';
 import type { Change } from './change.js';
 import { hasPublished, readChanges, resultOfRollout } from './change-history.js';
 import type { ChangeContext } from './context.js';
+import { withdrawalTo } from './publications.js';
 import { isActive, type Rollout } from './rollouts/rollout.js';
 import { selectNodes } from './select-nodes.js';
 import { BreakageError, type ChangeRequest } from './start-change.js';
-import { type UndoFinder, withdrawalTo } from './undo.js';
+import type { UndoFinder } from './undo.js';
 
 export interface DriverContext extends ChangeContext {
   readonly finder: UndoFinder;

@@ -27,6 +27,7 @@ export interface ChangeHistory extends History {
 type Known = Omit<ListedChange, 'result' | 'undoneBy' | 'failedNodes'> & Pick<Change, 'result'>;
 
 const minPrefixLength = 4;
+const endedBeforeFailure = 'it had already stopped or ended when the failure became known';
 
 /** @throws the store's error */
 export async function readChanges({
@@ -57,12 +58,15 @@ export async function readChanges({
     const failedNodes = await results.failedIn(rollouts);
     const rolloutIds = [change.rollout ?? [], rollouts.map(({ id }) => id)].flat();
     const hasFailed = failedNodes.length > 0 || rolloutIds.some((id) => failing.has(id));
+    const undoneBy = undoOf(change, known)?.id;
+    const lacksUndo = change.options?.undoOnFailure && change.phase === 'ENDED' && hasFailed && !undoneBy;
     return {
       ...change,
       rollout: change.phase === 'ENDED' ? change.rollout : own?.id,
       result: resultOf(change, rollouts, hasFailed),
       failedNodes,
-      undoneBy: undoOf(change, known)?.id,
+      undoneBy,
+      undoDeclined: change.undoDeclined ?? (lacksUndo ? endedBeforeFailure : undefined),
     };
   });
   return { ...history, changes: await Promise.all(changes) };

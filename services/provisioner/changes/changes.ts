@@ -10,6 +10,7 @@ import { ChangeDriver, type DriverContext } from './change-driver.js';
 import { type ChangeHistory, findChange, type ListedChange, readChanges } from './change-history.js';
 import { type ChangePage, planPage } from './change-plan.js';
 import type { ChangeContext } from './context.js';
+import { publicationOf, type Withdrawal, withdrawalTo } from './publications.js';
 import type { Proposal } from './revisions/publisher.js';
 import { changeIdOf, type Publication } from './revisions/revision-store.js';
 import type { RolloutUndo } from './rollouts/attention.js';
@@ -17,14 +18,7 @@ import type { Rollout } from './rollouts/rollout.js';
 import { liveInstances, watchMembers } from './rollouts/takeover.js';
 import { Scope, type ScopeOptions } from './scope.js';
 import { type ChangeRequest, startChange } from './start-change.js';
-import {
-  type FoundUndo,
-  noUndoMessage,
-  publicationOf,
-  UndoFinder,
-  type Withdrawal,
-  withdrawalTo,
-} from './undo.js';
+import { type FoundUndo, noUndoMessage, UndoFinder } from './undo.js';
 
 /** A change as a caller describes it. */
 export interface ChangeDraft extends Pick<ChangeRequest, 'options' | 'allowBreaking'> {
@@ -39,7 +33,7 @@ export interface Undo {
   readonly change: ListedChange;
   readonly target: Publication;
   readonly withdrawal: Withdrawal;
-  /** The options with which the change's revision was last applied. */
+  /** The options with which the change's revision was last rolled out. */
   readonly options: ListedChange['options'];
 }
 
@@ -212,7 +206,10 @@ export class Changes {
       throw refuse(
         `change ${shortChange(change.undoneBy ?? '')} has undone it, and another revision was published since`,
       );
-    const { options } = history.changes.find(({ revision }) => revision === change.revision) ?? change;
+    const { options } =
+      history.changes.find(
+        ({ revision, rollout }) => revision === change.revision && rollout !== undefined,
+      ) ?? change;
     return { change, target: found.target, withdrawal: withdrawalTo(history, found.target), options };
   }
 

@@ -93,6 +93,17 @@ describe('a failed update', () => {
     expect(await served()).toEqual(['web']);
   });
 
+  it('is served again if a second failed edit is reverted', async () => {
+    const { edit, update, served } = await open();
+    await update();
+    await edit('bad', 'an unrelated edit');
+    await update();
+    await edit('bad');
+    expect(await served()).toEqual(['web']);
+    await edit('good');
+    expect(await served()).toEqual([undefined]);
+  });
+
   it('outlasts a cancelled update, and leaves the index with a successful one', async () => {
     const { store, change, update, served } = await open();
     const failure = await update();

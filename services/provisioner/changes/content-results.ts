@@ -15,7 +15,7 @@ import type { RolloutStore } from './rollouts/rollout-store.js';
 export interface ContentResultsOptions
   extends Pick<RolloutSite, 'records' | 'ownRecord' | 'isGone' | 'revision'> {
   readonly store: KeyedStore;
-  readonly rollouts: Pick<RolloutStore, 'latestResults'>;
+  readonly rollouts: Pick<RolloutStore, 'latestResults' | 'change'>;
   readonly planner: () => Pick<Planner, 'evaluator' | 'firstConfiguration'>;
 }
 
@@ -58,7 +58,9 @@ export class ContentResults implements EventSink {
   async adopt(records: readonly NodeRecord[]): Promise<void> {
     for (const record of records) {
       const failure = contentFailureOf(record);
-      if (failure !== undefined) await this.#write(keyOf(record), failure.runId);
+      if (failure === undefined) continue;
+      await this.#write(keyOf(record), failure.runId);
+      await this.#noteIfLate(record, failure);
     }
   }
 
@@ -80,16 +82,21 @@ export class ContentResults implements EventSink {
    * @throws the store's error
    */
   async failedIn(rollouts: readonly Rollout[]): Promise<string[]> {
-    const relevant = rollouts.slice(0, rollouts.findLastIndex(({ counts }) => counts.FAILED > 0) + 1);
-    const key = JSON.stringify(relevant.map(({ id, counts }) => [id, counts]));
+    const relevant = rollouts.slice(
+      0,
+      rollouts.findLastIndex(({ counts, lateFailure }) => counts.FAILED > 0 || lateFailure) + 1,
+    );
+    const key = JSON.stringify(relevant.map(({ id, counts, lateFailure }) => [id, counts, lateFailure]));
     const cached = this.#failedIn.get(key);
     if (cached !== undefined) return cached;
     const failed = new Set<string>();
-    for (const rollout of relevant.toReversed())
+    for (const rollout of relevant.toReversed()) {
       for await (const { identity, result, reason } of this.#options.rollouts.latestResults(rollout)) {
         if (result === 'SUCCEEDED') failed.delete(identity);
         else if (result === 'FAILED' && isLastingFailure(reason)) failed.add(identity);
       }
+      if (rollout.lateFailure !== undefined) failed.add(rollout.lateFailure);
+    }
     const names = [...failed].sort().slice(0, maxRead.rollouts);
     this.#failedIn.set(key, names);
     return names;
@@ -144,6 +151,17 @@ export class ContentResults implements EventSink {
     };
     this.#served.set(key, found);
     return found;
+  }
+
+  /** The rollout's own result is a timeout or is unfinished, and the node's next update erases the failure from its record. */
+  async #noteIfLate({ identity }: NodeRecord, { rollout, reason }: ContentFailure): Promise<void> {
+    if (!rollout || !isLastingFailure(reason)) return;
+    const note = (it: Rollout) => {
+      const mayBeLate = it.counts.FAILED + it.counts.UNFINISHED > 0;
+      return mayBeLate && it.lateFailure === undefined ? { ...it, lateFailure: identity } : it;
+    };
+    // The store logs its own outages.
+    await this.#options.rollouts.change(rollout, note).catch(() => {});
   }
 
   /** Always writes a new version, so that a deletion that was decided earlier fails. */

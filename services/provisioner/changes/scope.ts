@@ -44,7 +44,7 @@ export class Scope {
     this.#matchesRow = rowMatcherOf(conditions, data);
   }
 
-  /** Returns the names of those of up to 1,000 nodes that are in scope. */
+  /** Returns the names of the nodes that are in scope. Accepts up to 1,000 nodes. */
   async among(nodes: readonly ScopedNode[]): Promise<Set<string>> {
     const { profiles, ...others } = this.#options.filter;
     // A record has no profile until its first run has ended.

@@ -1,4 +1,4 @@
-// Finds the revision to which the undo of a change goes back, and what that withdraws.
+// Finds the revision to which the undo of a change goes back.
 
 import { LRUCache } from 'lru-cache';
 import { shortChange } from '../../../shared/model/change-id.js';
@@ -7,10 +7,10 @@ import { currentFallback } from '../model/agent-upgrade.js';
 import { workingRevision } from '../model/content-failure.js';
 import { type Fingerprint, withoutSecret } from '../model/fingerprint.js';
 import type { NodeRecord } from '../model/node-record.js';
-import type { StoredScope } from './change.js';
-import type { ChangeHistory, ListedChange } from './change-history.js';
+import { type ChangeHistory, findChange, type ListedChange } from './change-history.js';
 import { type FailedNode, profileWithFailure } from './content-results.js';
 import type { ChangeContext } from './context.js';
+import { publicationsBefore } from './publications.js';
 import { changeIdOf, type Publication } from './revisions/revision-store.js';
 
 export interface FoundUndo {
@@ -20,12 +20,6 @@ export interface FoundUndo {
 }
 
 export type UndoTarget = FoundUndo | { readonly whyNone: string };
-
-export interface Withdrawal {
-  /** Newest first. */
-  readonly changes: readonly ListedChange[];
-  readonly revisions: NonNullable<StoredScope['withdrawn']>;
-}
 
 /** By node: the fingerprint of the content that has worked on it. */
 type WorkingContent = ReadonlyMap<string, Fingerprint | undefined>;
@@ -90,6 +84,15 @@ export class UndoFinder {
     return failed;
   }
 
+  /** Returns true if the publication's change was undone, or has a failure that still counts. */
+  async hasFailed(history: ChangeHistory, publication: Publication): Promise<boolean> {
+    const change = findChange(history, changeIdOf(publication));
+    if (change.undoneBy !== undefined) return true;
+    if (change.result !== 'FAILED') return false;
+    // Once a rollout has been deleted, only its result is known.
+    return change.failedNodes.length === 0 || (await this.failedNodes(history, change)).length > 0;
+  }
+
   async #choose(
     history: ChangeHistory,
     change: ListedChange,
@@ -98,17 +101,49 @@ export class UndoFinder {
     const nodes = await this.failedNodes(history, change);
     const found =
       nodes.length === 0
-        ? targetWithoutFailures(history, change)
+        ? await this.#targetWithoutFailures(history, change)
         : await this.#search(history, change, nodes);
     if ('whyNone' in found) return found;
     const others = unresolved.filter(
       ({ record }) => !nodes.some(({ identity }) => identity === record.identity),
     );
-    const candidate = others.length > 0 ? await this.#context.publisher.open(found.target) : undefined;
-    if (candidate === undefined) return found;
+    return { ...found, failedOn: await this.#failedOn(history, found.target, others) };
+  }
+
+  /** Returns a node that has failed with the revision, or one of `others` that has failed with the same content. */
+  async #failedOn(
+    history: ChangeHistory,
+    target: Publication,
+    others: readonly FailedNode[],
+  ): Promise<string | undefined> {
+    const [failed] = await this.failedNodes(history, findChange(history, changeIdOf(target)));
+    if (failed !== undefined) return failed.identity;
+    const candidate = others.length > 0 ? await this.#context.publisher.open(target) : undefined;
+    if (candidate === undefined) return undefined;
     for (const { record } of others)
-      if (await profileWithFailure(candidate.planner, record)) return { ...found, failedOn: record.identity };
-    return found;
+      if (await profileWithFailure(candidate.planner, record)) return record.identity;
+    return undefined;
+  }
+
+  async #targetWithoutFailures(history: ChangeHistory, change: ListedChange): Promise<UndoTarget> {
+    const { revision, publication, undo, previousRevision } = change;
+    if (publication !== 'NEW') {
+      const own = history.publications.find(({ id }) => id === revision);
+      const origin =
+        own === undefined
+          ? ''
+          : `; change ${shortChange(changeIdOf(own))} published the revision that it delivered`;
+      return { whyNone: `it published no new revision${origin}` };
+    }
+    if (previousRevision === '') return { whyNone: 'no earlier revision is stored' };
+    // The admin may have meant the change that it undid, and going back further would withdraw work that is good.
+    if (undo !== undefined)
+      return {
+        whyNone: `it is itself the undo of change ${shortChange(undo.of)}, and has failed on no node`,
+      };
+    for (const target of publicationsBefore(history, change))
+      if (!(await this.hasFailed(history, target))) return { target };
+    return { whyNone: 'every earlier revision has failed, or none is stored' };
   }
 
   async #search(
@@ -118,18 +153,22 @@ export class UndoFinder {
   ): Promise<UndoTarget> {
     const working = await this.#workingContent(history, change, nodes);
     const own = history.publications.find(({ id }) => id === change.revision);
-    if (own && (await this.#workedOn(history, own, nodes, working)).length === nodes.length)
+    if (own && (await this.#workedOn(own, nodes, working)).length === nodes.length)
       return {
         whyNone: `revision ${shortRevision(own.id)} has worked on the failed nodes before, so the cause is a secret, the nodes' facts or the nodes themselves`,
       };
     // The nodes can be on different revisions, and only the last one that has worked on each is known.
     const covered = new Set<NodeRecord>();
-    for (const target of publicationsBefore(history, change)) {
-      const worked = await this.#workedOn(history, target, nodes, working);
+    const earlier = publicationsBefore(history, change);
+    const [replaced] = earlier;
+    for (const target of earlier) {
+      const hasFailed = await this.hasFailed(history, target);
+      // A freeze says nothing about the content, so it only serves to undo the change that has ended it.
+      const acceptsFreeze = target.id === replaced?.id && !hasFailed;
+      const worked = await this.#workedOn(target, nodes, working, acceptsFreeze);
       for (const record of worked) covered.add(record);
       if (worked.length === nodes.length) return { target };
-      if (worked.length > 0 && covered.size === nodes.length && !hasFailed(history, target))
-        return { target };
+      if (worked.length > 0 && covered.size === nodes.length && !hasFailed) return { target };
     }
     return { whyNone: 'no earlier revision in the history is known to have worked on the failed nodes' };
   }
@@ -142,11 +181,12 @@ export class UndoFinder {
   ): Promise<WorkingContent> {
     const { publications } = history;
     const upToChange = [change.revision, ...publicationsBefore(history, change).map(({ id }) => id)];
+    const later = publications.map(({ id }) => id).filter((id) => !upToChange.includes(id));
     // The undo also withdraws a later revision that the node has confirmed.
-    const revisionOf = (record: NodeRecord) =>
-      [workingRevision(record), withoutSecrets(record.previousRevision ?? '')].find((id = '') =>
-        upToChange.includes(id),
-      );
+    const revisionOf = (record: NodeRecord) => {
+      const working = workingRevision(record) ?? '';
+      return later.includes(working) ? withoutSecrets(record.previousRevision ?? '') : working;
+    };
     const content = new Map<string, Fingerprint | undefined>();
     for (const revision of new Set(nodes.map(revisionOf))) {
       const publication = publications.find(({ id }) => id === revision);
@@ -159,18 +199,17 @@ export class UndoFinder {
 
   /** Returns the nodes to which the revision gives content that has worked on them. */
   async #workedOn(
-    history: ChangeHistory,
     publication: Publication,
     nodes: readonly NodeRecord[],
     working: WorkingContent,
+    acceptsFreeze = false,
   ): Promise<NodeRecord[]> {
     const candidate = await this.#context.publisher.open(publication);
     if (candidate === undefined) return [];
     const worked: NodeRecord[] = [];
     for (const record of nodes) {
       const { fingerprint, isInstalled, isFrozen } = await candidate.planner.evaluator.content(record);
-      // A freeze leaves the node with the content that it has, but says nothing about a revision that has failed elsewhere.
-      const isKept = isFrozen && !hasFailed(history, publication);
+      const isKept = isFrozen && acceptsFreeze;
       const isRunning = (isInstalled || isKept) && currentFallback(record) === undefined;
       const isWorkingRevision = workingRevision(record) === publication.id;
       if (isRunning || isWorkingRevision || isSameContent(fingerprint, working.get(record.identity)))
@@ -180,63 +219,9 @@ export class UndoFinder {
   }
 }
 
-/** Returns the changes since the target's publication, and their revisions. */
-export function withdrawalTo({ publications, changes }: ChangeHistory, target: Publication): Withdrawal {
-  const later = publications.filter(({ id, sequence }) => sequence > target.sequence && id !== target.id);
-  const revisions: Record<string, number> = {};
-  // A node that has kept a revision since an earlier publication did not receive it from the withdrawn one.
-  for (const { id, at } of later)
-    revisions[id] = publications.some((each) => each.id === id && each.sequence < target.sequence) ? at : 0;
-  const ids = later.map(changeIdOf);
-  return { changes: changes.filter(({ id }) => ids.includes(id)), revisions };
-}
-
 /** Returns the message for a change that cannot be undone. */
 export function noUndoMessage({ id }: ListedChange, why: string): string {
   return `cannot undo change ${shortChange(id)}: ${why}. To choose a revision yourself, see "slipway profiles history"`;
-}
-
-function targetWithoutFailures(history: ChangeHistory, change: ListedChange): UndoTarget {
-  const { revision, publication, undo, previousRevision } = change;
-  if (publication !== 'NEW') {
-    const own = history.publications.find(({ id }) => id === revision);
-    const origin =
-      own === undefined
-        ? ''
-        : `; change ${shortChange(changeIdOf(own))} published the revision that it delivered`;
-    return { whyNone: `it published no new revision${origin}` };
-  }
-  if (previousRevision === '') return { whyNone: 'no earlier revision is stored' };
-  // The admin may have meant the change that it undid, and going back further would withdraw work that is good.
-  if (undo !== undefined)
-    return { whyNone: `it is itself the undo of change ${shortChange(undo.of)}, and has failed on no node` };
-  const target = publicationsBefore(history, change).find((each) => !hasFailed(history, each));
-  return target ? { target } : { whyNone: 'every earlier revision has failed, or none is stored' };
-}
-
-/** Returns the change's own publication, or the one that it has continued. */
-export function publicationOf(
-  { publications }: ChangeHistory,
-  change: ListedChange,
-): Publication | undefined {
-  return (
-    publications.find((each) => changeIdOf(each) === change.id) ??
-    publications.find(({ id, at }) => id === change.revision && at <= change.startedAt)
-  );
-}
-
-/** Returns the publications of other revisions before the change, newest first. */
-function publicationsBefore(history: ChangeHistory, change: ListedChange): Publication[] {
-  const own = publicationOf(history, change);
-  return history.publications.filter(
-    ({ id, sequence }) => sequence < (own?.sequence ?? 0) && id !== change.revision,
-  );
-}
-
-/** Returns true if the publication's change has failed or was undone. */
-function hasFailed({ changes }: ChangeHistory, publication: Publication): boolean {
-  const change = changes.find(({ id }) => id === changeIdOf(publication));
-  return change?.result === 'FAILED' || change?.undoneBy !== undefined;
 }
 
 /** Two revisions that cannot be rendered are not known to be the same. */

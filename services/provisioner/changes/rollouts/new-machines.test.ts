@@ -47,8 +47,8 @@ test.each(['FAILED', 'REFUSED', 'DEFERRED'] as const)('skips the machine if it b
 
 test.each([
   ['leaves its content alone', 'estimate.new..', 'SUCCEEDED'],
-  ['changes its content', 'estimate.earlier..', 'SKIPPED PLAN_CHANGED'],
-  ['may change its content', '', 'SKIPPED PLAN_CHANGED'],
+  ['changes its content', 'estimate.earlier..', 'FAILED PLAN_CHANGED'],
+  ['may change its content', '', 'FAILED PLAN_CHANGED'],
 ])('sends the machine only the planned content if a later revision %s', async (_, planned, result) => {
   const { site, id, confirm } = await startWhileBooting(planned);
   site.revision = 'r2';
@@ -57,11 +57,11 @@ test.each([
   expect(await site.end(id)).toMatchObject({ state: 'FINISHED', results: { a: result } });
 });
 
-test('skips the machine if its owner has loaded a later revision first', async () => {
+test('stops if the owner of the machine has loaded a later revision first', async () => {
   const { site, id, confirm } = await startWhileBooting();
   site.ends.a = { state: 'FAILED', reason: 'PROFILES_CHANGED' };
   confirm();
-  expect(await site.end(id)).toMatchObject({ state: 'FINISHED', results: { a: 'SKIPPED PLAN_CHANGED' } });
+  expect(await site.end(id)).toMatchObject({ state: 'STOPPED', reason: 'PROFILES_CHANGED' });
 });
 
 test.each([

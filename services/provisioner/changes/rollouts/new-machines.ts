@@ -21,9 +21,3 @@ export function awaitsFirstConfiguration(
   if (state === 'RUNNING' || state === 'AWAITING_CONFIRMATION') return true;
   return state === 'CONFIRMED' && checkIn === undefined && now - (confirmed?.at ?? 0) < firstCheckInMs;
 }
-
-/** Returns true if a change has selected the node before it was configured. */
-export function isNewMachine({ change, startedAt }: Rollout, record: NodeRecord | undefined): boolean {
-  const wasConfigured = record?.state === 'CONFIRMED' && (record.confirmed?.at ?? 0) < startedAt;
-  return change !== undefined && !wasConfigured;
-}

@@ -65,6 +65,8 @@ export const rolloutSchema = z.object({
   absent: text.optional(),
   /** The positions of unfinished and late updates, which keep their slots until they end. */
   abandoned: z.array(number).optional(),
+  /** A node whose content has failed, even if it reported that after the rollout had stopped waiting. */
+  lateFailure: text.optional(),
   /** The positions in the selection of the nodes that are in progress. */
   open: z.array(number),
   /** The untouched nodes are those that were passed over or `returned`, and those from the position `next` on. */

@@ -6,7 +6,6 @@ import { downloadSilenceMs, isProving } from '../../model/agent-upgrade.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { Refusal, RolloutContext } from './context.js';
 import { classifyRefusal, type Ending, endingOf } from './endings.js';
-import { isNewMachine } from './new-machines.js';
 import { baselineOf, downloadReportedAt, failed, frozenResult, operations, skipped } from './operations.js';
 import { checkProfiles } from './planned.js';
 import { type Claim, holdsClaim, type NodeResult, profilesChanged, type Rollout } from './rollout.js';
@@ -61,14 +60,6 @@ const uncertain = endingOf(
     "the profiles have changed, and the node's content is not known to be what was planned",
   ),
 );
-/** The later change decides whether the machine receives its content, because it can have filters or fail. */
-const overtaken: Ending = {
-  kind: 'RESULT',
-  result: skipped(
-    'PLAN_CHANGED',
-    "the profiles have changed again since the machine's first configuration began",
-  ),
-};
 const unfinished: Ending = {
   kind: 'RESULT',
   result: {
@@ -197,7 +188,7 @@ export class Window {
       // The wait for an update's result starts when it is sent, so that a delay at the site is not the node's failure.
       if (receipt && record?.update?.state === 'PENDING')
         task.deadline = Math.max(task.deadline, Math.min(now, task.ownerDeadline) + waitMs + recordLagMs);
-      if (result) this.#end(task, this.#endingOf(result, record));
+      if (result) this.#end(task, this.#endingOf(result));
       else if (claim && task.state === 'UNANSWERED' && receipt !== undefined)
         await this.#accept(task, claim, receipt);
       else if (now >= task.deadline && task.provingVersion === undefined) this.#expire(task);
@@ -225,10 +216,8 @@ export class Window {
     );
   }
 
-  #endingOf(result: NodeResult, record: NodeRecord | undefined): Ending {
-    if (this.#rollout.operation !== 'UPDATE') return { kind: 'RESULT', result };
-    const isOvertaken = result.reason === profilesChanged.reason && isNewMachine(this.#rollout, record);
-    return isOvertaken ? overtaken : endingOf(result);
+  #endingOf(result: NodeResult): Ending {
+    return this.#rollout.operation === 'UPDATE' ? endingOf(result) : { kind: 'RESULT', result };
   }
 
   /** Each report of a download starts the node's wait again. */
@@ -282,8 +271,7 @@ export class Window {
     const checked = context.revision();
     const content = await checkProfiles(context, rollout, fingerprint, record);
     if (content === 'FROZEN') return this.#end(task, { kind: 'RESULT', result: frozenResult });
-    if (content === 'UNCERTAIN')
-      return this.#end(task, isNewMachine(rollout, record) ? overtaken : uncertain);
+    if (content === 'UNCERTAIN') return this.#end(task, uncertain);
     if (content === 'EDITED') return this.#end(task, { kind: 'UNTOUCHED', stop: profilesChanged });
     const revision = content === 'UNCHECKED' ? rollout.revision : checked;
     // If an earlier request has ended the boot, the owner refuses this one, so the node never restarts twice.

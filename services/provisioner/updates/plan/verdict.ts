@@ -127,12 +127,23 @@ export function supersededUpdate(
   const isUnchangedByHelper = result === 'UNCHANGED' && profile === undefined;
   if (isUnchangedByHelper) return undefined;
 
+  if (repeatsUnconfirmed(stored, installed, digests)) return undefined;
   const sent = stored.find((each) => configurationIdOf(each) === failure.runId);
   if (sent && digests) return keepsChanges(installed, sent.digests, digests) ? undefined : failure.runId;
   // Without the digests of both sides, compare the fingerprints.
   const planned = parseFingerprint(failure.fingerprint);
   if (planned === undefined || fingerprint === undefined) return undefined;
   return isPlanned(planned, fingerprint) ? undefined : failure.runId;
+}
+
+/** Returns true if `next` was sent after the installed content. Only the deliveries show the first of two failures in a row. */
+function repeatsUnconfirmed(
+  stored: readonly Delivery[],
+  installed: Delivery['digests'] | undefined,
+  next: Delivery['digests'] | undefined,
+): boolean {
+  const last = stored.findLastIndex(({ digests }) => isDeepStrictEqual(digests, installed));
+  return last >= 0 && stored.slice(last + 1).some(({ digests }) => isDeepStrictEqual(digests, next));
 }
 
 function sentUpdate({ update }: NodeRecord): RecordedUpdate | undefined {

@@ -43,7 +43,7 @@ describe('a failed change with --undo-on-failure', () => {
     const id = await apply(scene, badWeb, { undoOnFailure });
     await scene.simulation.advance(1_000);
     await scene.admin.stop(scene.ledger.current ?? expect.fail());
-    await expectKept(scene, id, { declined: undefined, advised: firstRevision });
+    await expectKept(scene, id, { declined: /already stopped or ended/, advised: firstRevision });
   });
 
   test('is not undone if it is stopped between the end of its rollout and its undo', async () => {
@@ -73,7 +73,7 @@ describe('a failed change with --undo-on-failure', () => {
       'the update',
     );
     await scene.restore();
-    await expectKept(scene, id, { declined: undefined, advised: firstRevision });
+    await expectKept(scene, id, { declined: /already stopped or ended/, advised: firstRevision });
   });
 
   test('is not undone after a newer publication', async () => {
@@ -153,16 +153,7 @@ test.each<[string, (scene: Scene) => Promise<unknown>]>([
       await scene.simulation.advance(200_000);
     },
   ],
-  [
-    'a secret has failed with it and was reverted',
-    async (scene) => {
-      for (const secret of ['secret 1 is bad', 'secret 0']) {
-        scene.setSecret(secret);
-        await scene.simulation.advance(reloadMs);
-        await applyAndSettle(scene, { web: 'web 1' });
-      }
-    },
-  ],
+  ['a secret has failed with it and was reverted', failWithSecret],
 ])('a revision can be undone and returned to although %s', async (_, prepare) => {
   const scene = await Scene.open({ nodes });
   await prepare(scene);
@@ -196,10 +187,36 @@ describe('the printed undo', () => {
     }
   });
 
+  test('names a failure that came after --wait, even if the change has repaired it', async () => {
+    const scene = await Scene.open({ nodes, restartDelayMs: () => 20_000 });
+    await applyAndSettle(scene, { web: 'web 1 fails on web1' }, only('web2'));
+    await applyAndSettle(scene, {}, { waitMs: 5_000 });
+    const id = await applyAndSettle(scene, { web: 'web 2 fails on web2' }, { undoOnFailure });
+    expect((await listed(scene, id)).undoDeclined).toMatch(/has failed on web1/);
+    expect(await scene.admin.previewUndo(id)).toMatchObject({ failedOn: 'web1' });
+  });
+
+  test('goes back to a freeze only if its change has ended that freeze', async () => {
+    const scene = await Scene.open({ nodes });
+    await applyAndSettle(scene, { frozen: ['web1'] });
+    const unfreeze = await applyAndSettle(scene, { frozen: [], ...badWeb });
+    expect(await scene.admin.previewUndo(unfreeze)).toMatchObject({ revision: { frozen: ['web1'] } });
+    const later = await applyAndSettle(scene, { web: 'web 2 is bad' });
+    expect(await scene.admin.previewUndo(later)).toMatchObject({ revision: firstRevision });
+  });
+
+  test('does not skip a revision that has only failed with a reverted secret', async () => {
+    const scene = await Scene.open({ nodes });
+    await failWithSecret(scene);
+    const id = await applyAndSettle(scene, { web: 'web 2' });
+    expect(await scene.admin.previewUndo(id)).toMatchObject({ revision: { web: 'web 1' } });
+  });
+
   test('takes its pace from the last step of a filtered change', async () => {
     const scene = await Scene.open({ nodes });
     const id = await applyAndSettle(scene, { web: 'web 1 fails on web2' }, only('web1'));
     await applyAndSettle(scene, {}, { batchSize: 1 });
+    await applyAndSettle(scene, {}, { batchSize: 50, ...only('db1') });
     expect(await scene.admin.previewUndo(id)).toMatchObject({
       options: { batchSize: 1 },
       failedOn: undefined,
@@ -300,11 +317,12 @@ describe('a machine in its first configuration', () => {
 
   test('receives no later change that excludes it', async () => {
     const scene = await openWhileBooting();
-    await apply(scene, { web: 'web 1' }, only('web3'));
+    const id = await apply(scene, { web: 'web 1' }, only('web3'));
     await scene.simulation.advance(2_000);
     await apply(scene, { web: 'web 2' }, only('web1'));
     await scene.settle();
     expect(configsOf(scene)).toEqual(['db 0', 'web 2', 'web 0', 'web 0']);
+    expect((await listed(scene, id)).result).toBe('INCOMPLETE');
   });
 
   test.each([
@@ -323,6 +341,14 @@ describe('a machine in its first configuration', () => {
     expect(configsOf(scene)).toEqual(['db 0', 'web 1', 'web 1', config]);
   });
 });
+
+async function failWithSecret(scene: Scene): Promise<void> {
+  for (const secret of ['secret 1 is bad', 'secret 0']) {
+    scene.setSecret(secret);
+    await scene.simulation.advance(reloadMs);
+    await applyAndSettle(scene, { web: 'web 1' });
+  }
+}
 
 function only(name: string): ApplyOptions {
   return { filter: { selection: { match: name }, names: [name] } };
