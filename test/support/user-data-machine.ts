@@ -1,9 +1,11 @@
 // Runs the shell script of `slipway user-data` below a temporary root, with only the programs that a test chooses.
 
-import { execFile, execFileSync } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect } from 'vitest';
+import { text } from 'node:stream/consumers';
+import { expect, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { readOrEmpty } from '../../shared/files/text-file.js';
 import { slipway, testFolder } from './fakes/fake-terminal.js';
@@ -66,12 +68,25 @@ export async function newMachine() {
   async function run(script: string, shell: string) {
     writeFileSync(at('script'), script);
     const env = { HOME: root, PATH: at('bin'), TMPDIR: at('tmp'), no_proxy: '127.0.0.1' };
-    const { failed, stderr } = await new Promise<{ failed: boolean; stderr: string }>((resolve) => {
-      execFile(shell, [at('script')], { env }, (error, _out, stderr) =>
-        resolve({ failed: error !== null, stderr }),
-      );
-    });
-    return { failed, stderr, calls: readOrEmpty(at('calls')), console: readOrEmpty(at('console')) };
+    const child = spawn(shell, [at('script')], { env, detached: true });
+    // The script's background job would otherwise write to the root while that is being removed.
+    onTestFinished(() => killGroup(child));
+    child.stdout.resume();
+    const [stderr, [code]] = await Promise.all([text(child.stderr), once(child, 'close')]);
+    return {
+      failed: code !== 0,
+      stderr,
+      calls: readOrEmpty(at('calls')),
+      console: readOrEmpty(at('console')),
+    };
   }
   return { at, link, remove, program, userData, boot, bootCloudConfig };
+}
+
+function killGroup({ pid }: ChildProcess): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, 'SIGKILL');
+  } catch {
+    // Every process of the group has ended.
+  }
 }
