@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { until } from '../../../cli/demo/launch/until.js';
 import { formatStatements } from '../../../shared/trust/ca-statement.js';
@@ -12,6 +13,9 @@ import { Site, slipway, timeoutMs } from './site.js';
 /** Preloaded directly, because the faketime command does not forward signals. */
 const library =
   spawnSync('faketime', ['-m', '-f', '+0', 'printenv', 'LD_PRELOAD']).stdout?.toString().trim() ?? '';
+
+/** A running process sees a new offset after this long, because libfaketime counts the age of its cache in whole seconds. */
+const offsetCacheMs = 2_000;
 
 async function ageingSite(discoverySettings = {}) {
   const file = join(temporaryDirectory(), 'offset');
@@ -85,6 +89,8 @@ describe.skipIf(library === '')('a site from init', { timeout: 400_000 }, () => 
       // A running agent would wait 20 s between renewals.
       await running.stop();
       setAge(year);
+      // An agent that is a year ahead of the services would use up its early renewal.
+      await sleep(offsetCacheMs);
       running = agent('running-file');
       await site.provisioner.logged(/"update_confirmed"/, year);
       await untilValid('running-file');
