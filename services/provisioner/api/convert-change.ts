@@ -47,7 +47,7 @@ export function toWireChange(change: ListedChange, advised?: FoundUndo): Change 
 export function toUndoDefaults(options: ListedChange['options']): UndoDefaults | undefined {
   if (options === undefined) return undefined;
   const { batchSize, batchPercent, waitMs } = options;
-  // A short wait may be what has failed the change.
+  // If a short wait made the change time out, its undo would time out too.
   return { batchSize, batchPercent, wait: toDuration(Math.max(waitMs, defaultWaitMs)) };
 }
 

@@ -58,7 +58,7 @@ export async function decideUndo(
   for (const { record, failure } of failed) {
     const { isInstalled, isFrozen } = await candidate.planner.evaluator.content(record);
     // A node whose agent has fallen back keeps the new files, so only the search of a manual undo can tell.
-    // A freeze passes here, so that the guard of the publication can name it.
+    // A node that would be frozen again passes this check. `startChange` then refuses the undo with a clearer reason.
     const hasWorked =
       failure.failureCause === 'AGENT_FELL_BACK' ? await isUndoTarget() : isInstalled || isFrozen;
     if (!hasWorked)

@@ -40,7 +40,7 @@ export class ContentResults implements EventSink {
   /** The run IDs that could not be stored yet, by key. */
   readonly #unwritten = new Map<string, string>();
   readonly #served = new LRUCache<string, Pick<FailedNode, 'servedBy'>>({ max: 10_000 });
-  /** An answer needs every result of its rollouts, and views ask at every poll. */
+  /** Caches `failedIn`, which reads every result of its rollouts, and which views call at every poll. */
   readonly #failedIn = new LRUCache<string, string[]>({ max: 200 });
 
   constructor(options: ContentResultsOptions) {
@@ -153,7 +153,7 @@ export class ContentResults implements EventSink {
     return found;
   }
 
-  /** The rollout's own result is a timeout or is unfinished, and the node's next update erases the failure from its record. */
+  /** Stores a failure in a rollout that may have stopped waiting for it, because the node's next update erases it from the record. */
   async #noteIfLate({ identity }: NodeRecord, { rollout, reason }: ContentFailure): Promise<void> {
     if (!rollout || !isLastingFailure(reason)) return;
     const note = (it: Rollout) => {

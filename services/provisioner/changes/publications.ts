@@ -1,4 +1,4 @@
-// Locates a change in the history of publications, and lists what a return to an earlier one withdraws.
+// Locates a change in the history of publications, and lists the changes that an undo withdraws.
 
 import type { StoredScope } from './change.js';
 import type { ChangeHistory, ListedChange } from './change-history.js';

@@ -163,7 +163,7 @@ export class UndoFinder {
     const [replaced] = earlier;
     for (const target of earlier) {
       const hasFailed = await this.hasFailed(history, target);
-      // A freeze says nothing about the content, so it only serves to undo the change that has ended it.
+      // A frozen node has not tested the revision, so accept a freeze only in the revision that the change replaced.
       const acceptsFreeze = target.id === replaced?.id && !hasFailed;
       const worked = await this.#workedOn(target, nodes, working, acceptsFreeze);
       for (const record of worked) covered.add(record);
