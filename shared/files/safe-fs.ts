@@ -77,6 +77,8 @@ export function createFile(
  * Creates the file that will replace the open file `original`. It gets the original's ACL, extended attributes and
  * label, and the original's mode, owner and group unless `wanted` sets them. It never gets the original's setuid,
  * setgid and sticky bits or capabilities.
+ *
+ * @param earlier attributes that the original had before, which are inherited in place of its current ones
  */
 export function createSuccessor(
   path: string,
@@ -84,11 +86,12 @@ export function createSuccessor(
   wanted: Attributes,
   original: number,
   warn: Warn,
+  earlier: Attributes = {},
 ): void {
   const stats = fstatSync(original);
   const kept = assignableOwner(stats);
-  const owner = { uid: wanted.uid ?? kept.uid, gid: wanted.gid ?? kept.gid };
-  const inherited = stats.mode & 0o777;
+  const owner = { uid: wanted.uid ?? earlier.uid ?? kept.uid, gid: wanted.gid ?? earlier.gid ?? kept.gid };
+  const inherited = earlier.mode ?? stats.mode & 0o777;
   const mode = wanted.mode ?? (owner.gid === undefined ? withoutGroupAccess(inherited) : inherited);
   if (owner.gid === undefined) warn(`the agent's user is not in group ${stats.gid}`);
   // chmod would enable entries that the ACL's mask disables, and would not give a new group its access.

@@ -3,6 +3,7 @@
 
 import type { CheckIn as WireCheckIn } from '../gen/slipway/discovery/v1/registry.js';
 import * as wire from '../gen/slipway/node/v1/installation.js';
+import { boundEarlierAttributes } from '../model/attribute-resets.js';
 import type { CheckIn } from '../model/check-in.js';
 import { fileOriginsSchema } from '../model/file-rules.js';
 import { parseRunId } from '../model/identity.js';
@@ -96,6 +97,10 @@ export function fromWireInstallation(message: wire.Installation | undefined): In
     modifiedPaths,
     modifiedCount: Math.max(message.modifiedCount, modifiedPaths.length),
     origins: fileOriginsSchema.parse(message.origins),
+    earlierAttributes: boundEarlierAttributes(
+      message.earlierAttributes?.items ?? [],
+      message.earlierAttributes?.truncated,
+    ),
     ...(unstoppedServices.length > 0 && { unstoppedServices }),
   };
 }

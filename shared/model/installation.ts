@@ -1,5 +1,6 @@
 // Defines what a configured node has on its disk. installation.proto documents the properties.
 
+import type { EarlierAttributes } from './attribute-resets.js';
 import type { FileOrigins } from './file-rules.js';
 import type { RunId } from './identity.js';
 
@@ -71,6 +72,7 @@ export interface Installation {
   /** Set by the provisioner if a managed node does not run the agent release of its configuration. */
   readonly runsOtherAgent?: true | undefined;
   readonly origins?: FileOrigins | undefined;
+  readonly earlierAttributes?: EarlierAttributes | undefined;
   /** At most {@link maxUnstoppedServices}. Undefined if there are none. */
   readonly unstoppedServices?: readonly UnstoppedService[] | undefined;
 }

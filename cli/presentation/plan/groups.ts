@@ -87,7 +87,15 @@ export function planWarning(
 
 const failingResults: readonly PlanResult[] = [PlanResult.FAILED, PlanResult.DEFERRED];
 
-type PathChange = 'added' | 'changed' | 'removed' | 'restored' | 'left in place' | 'dropped' | 'refused';
+type PathChange =
+  | 'added'
+  | 'changed'
+  | 'reset'
+  | 'removed'
+  | 'restored'
+  | 'left in place'
+  | 'dropped'
+  | 'refused';
 
 /** Returns each path of a node's plan, with what happens to it. */
 export function pathChanges({
@@ -107,6 +115,10 @@ export function pathChanges({
     ...marked('removed', effects ? [...new Set([...credentials, ...effects.deleted])] : removed),
     ...marked('restored', effects?.restored),
     ...marked('left in place', effects?.leftInPlace),
+    ...marked(
+      'reset',
+      effects?.resets.map(({ path, attribute, value }) => `${path} (${attribute} returns to ${value})`),
+    ),
     ...marked('dropped', effects?.undetermined),
     ...marked('refused', refusedPaths),
   ];
@@ -133,6 +145,10 @@ export function effectNotes(node: NodePlan): string[] {
   const hooks = [...(nodeHooks ? ['the node'] : []), ...services];
   if (undetermined.length > 0)
     notes.push('The agent has not reported whether a dropped file is removed, restored or left in place.');
+  if (effects.resetsTruncated)
+    notes.push(
+      'The agent could not report all earlier modes, owners and groups, so further ones may be reset.',
+    );
   if (!rulesKnown) notes.push('It is not known which hooks run, or whether the agent allows the paths.');
   if (hooks.length > 0) notes.push(`Runs the hooks of: ${list(hooks)}.`);
   if (possibleServices.length > 0) notes.push(`May run the hooks of: ${list(possibleServices)}.`);

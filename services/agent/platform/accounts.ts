@@ -27,6 +27,12 @@ export class Accounts {
   }
 }
 
+/** Returns true if the agent may give a file to this user or group. */
+export function mayAssign(kind: 'user' | 'group', id: number): boolean {
+  const ownIds = kind === 'user' ? [process.geteuid?.()] : (process.getgroups?.() ?? []);
+  return process.geteuid?.() === 0 || ownIds.includes(id);
+}
+
 async function lookUp(kind: 'user' | 'group', account: string): Promise<number> {
   if (/^\d+$/.test(account)) {
     if (Number(account) > maxId) throw new Error(`${kind} ID ${account} is out of range`);

@@ -11,7 +11,7 @@ import {
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { completeStart } from '../../../shared/agent/state/start.js';
 import { promoteUpdate } from '../../../shared/agent/state/update.js';
-import { messageOf } from '../../../shared/errors.js';
+import { ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
 import { clip, keepEnds } from '../../../shared/text.js';
 import { Deactivation, type DeactivationOptions } from './deactivation.js';
@@ -40,6 +40,7 @@ import { type Journal, readJournal, type Transaction, writeJournal } from './jou
 import { readMachineId } from './machine-id.js';
 import { type Management, withServicePaths } from './management.js';
 import { pruneOriginals, restorableOriginals, saveOriginals } from './originals.js';
+import { overridesAfterRollback, remainingOverrides, unknownOverrides } from './overrides.js';
 import { lstatIfExists } from './paths.js';
 import { removeHookLogs } from './private-output.js';
 import { ProgressFile } from './progress-file.js';
@@ -97,6 +98,7 @@ export class Activation {
       if (step === 'COMMIT') this.#commit(transaction);
       else if (step === 'ROLL_BACK') await this.#rollBack(transaction);
     }
+    this.#adoptOlderOverrides();
     if (this.#journal.renamed) await this.#retireFormerNode();
     await this.#deactivation.stopListed();
     if (this.#next !== undefined) await this.#activate(this.#next);
@@ -144,6 +146,16 @@ export class Activation {
     SLIPWAY_RUN_KIND: this.#journal.run_kind ?? 'provision',
   });
 
+  /** Only the manifest shows which attributes an older agent has set, and reprovisioning replaces the manifest. */
+  #adoptOlderOverrides(): void {
+    const { configuration } = this.#store.state;
+    if (this.#journal.overrides !== undefined) return;
+    if (configuration === undefined || configuration.status === 'COMMITTED') return;
+    this.#journal = { ...this.#journal, overrides: unknownOverrides(configuration) };
+    // The agent must also start on a full disk.
+    if (configuration.status === 'WITHDRAWN') ignoreErrors(() => this.#save(this.#journal.transaction));
+  }
+
   /** A service keeps a key in memory after its file is removed, so a hook must stop or restart it. */
   async #retireFormerNode(): Promise<void> {
     const { hooks, log } = this.#options;
@@ -153,13 +165,14 @@ export class Activation {
     const affected = this.#services.filter((service) => paths.some((path) => service.owns(path)));
     // A restored file belongs to the machine again.
     const restored = paths.filter((path) => lstatIfExists(path) !== undefined);
-    const { originals, replaced, secret_paths: secretPaths } = this.#journal;
+    const { originals, overrides, replaced, secret_paths: secretPaths } = this.#journal;
     // The journal is written first, so that each hook runs at most once, even if it reboots the machine.
     this.#journal = {
       ...this.#journal,
       originals: originals?.filter(({ path }) => !restored.includes(path)),
       replaced: replaced?.filter((path) => !restored.includes(path)),
       secret_paths: secretPaths?.filter((path) => !restored.includes(path)),
+      overrides: overrides && remainingOverrides(overrides, restored),
       renamed: undefined,
       has_activated: false,
       services_to_deactivate: namesOf([...this.#named(this.#journal.services_to_deactivate), ...affected]),
@@ -230,13 +243,15 @@ export class Activation {
       if (current?.status === 'INSTALLED' && this.#journal.transaction === undefined)
         this.#journal = withInstalled(this.#journal, current.files);
       const declared = (isRenewal ? current : configuration)?.directories;
-      const targets = new Targets(policy, this.#journal, declared ?? []);
+      const targets = new Targets(policy, this.#journal, declared ?? [], configuration.resetAttributes);
       const restorable = isRenewal ? [] : restorableOriginals(this.#journal, this.#stateDir, targets);
       this.#clearServiceProgress();
       this.#progress.begin();
       let transaction =
         this.#journal.transaction ??
-        this.#save(planTransaction(configuration, targets, isRenewal, restorable));
+        this.#save(
+          planTransaction(configuration, targets, isRenewal, restorable, this.#journal.overrides ?? []),
+        );
       if (transaction.phase === 'PREPARING') {
         prepareFiles(transaction, configuration, {
           stateDir: this.#stateDir,
@@ -321,6 +336,7 @@ export class Activation {
       unstopped_services: this.#journal.unstopped_services?.filter(({ name }) => !defined.includes(name)),
       secret_paths: this.#secretPaths(untouched),
       originals,
+      overrides: transaction.overrides && remainingOverrides(transaction.overrides, restored),
       replaced: this.#journal.replaced?.filter((path) => !restored.includes(path)),
       created: isRenewal ? [...new Set([...before, ...created])] : created,
       created_directories: [...ownDirectories].filter((path) => lstatIfExists(path)?.isDirectory()),
@@ -350,6 +366,10 @@ export class Activation {
         secret_paths: this.#secretPaths(before, added),
       };
     }
+    this.#journal = {
+      ...this.#journal,
+      overrides: overridesAfterRollback(this.#journal, transaction, stuck),
+    };
     const problems = unrestored.map(({ description }) => description);
     const configuration = this.#next;
     if (configuration?.runId === runId) {

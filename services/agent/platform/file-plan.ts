@@ -8,7 +8,7 @@ import type { DirectoryPlan, FileContent } from '../../../shared/agent/state/fil
 import { keyFilesOf } from '../../../shared/agent/state/key-files.js';
 import { messageOf } from '../../../shared/errors.js';
 import { findPathConflict, type NodeDirectory } from '../../../shared/model/node-files.js';
-import { Accounts } from './accounts.js';
+import { Accounts, mayAssign } from './accounts.js';
 import { readJournal } from './journal.js';
 import { linksIn, nearestExisting } from './paths.js';
 import { Targets } from './targets.js';
@@ -66,6 +66,7 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
     policy,
     readJournal(directories.state_dir),
     request.renewed?.directories ?? planned,
+    request.resetAttributes,
   );
   for (const [field, plan] of declared)
     await attempt(`${field}.path`, () => targets.check(plan, 'directory'));
@@ -126,8 +127,7 @@ async function resolveAccount(
 ): Promise<number | undefined> {
   if (account === '') return undefined;
   const id = await accounts.resolve(kind, account);
-  const ownIds = kind === 'user' ? [process.geteuid?.()] : (process.getgroups?.() ?? []);
-  if (isRoot() || ownIds.includes(id)) return id;
+  if (mayAssign(kind, id)) return id;
   throw new Error(
     `the agent does not run as root, so it cannot give a file to ${kind} ${JSON.stringify(account)}`,
   );

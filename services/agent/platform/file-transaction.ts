@@ -15,13 +15,14 @@ import {
   rmSync,
   unlinkSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { stagedPath, stateDirectory } from '../../../shared/agent/state/layout.js';
 import type { CommittedConfiguration, ManifestFile } from '../../../shared/agent/state/node-state.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { withoutGroupAccess } from '../../../shared/files/metadata.js';
 import {
+  type Attributes,
   createFile,
   createSuccessor,
   duplicateFile,
@@ -33,8 +34,9 @@ import {
 } from '../../../shared/files/safe-fs.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.js';
-import type { Journal, Original, Transaction } from './journal.js';
+import type { Journal, Original, Override, Transaction } from './journal.js';
 import { readOriginal } from './originals.js';
+import { planOverrides, resetValues } from './overrides.js';
 import { lstatIfExists, missingDirectories } from './paths.js';
 import type { Targets } from './targets.js';
 
@@ -49,11 +51,13 @@ export type WarnAbout = (path: string) => Warn;
  * @throws Error if a target may no longer be written
  */
 export function planTransaction(
-  { runId, files, directories = [] }: CommittedConfiguration,
+  configuration: CommittedConfiguration,
   targets: Targets,
-  keepsOthers = false,
-  originals: readonly Original[] = [],
+  keepsOthers: boolean,
+  originals: readonly Original[],
+  currentOverrides: readonly Override[],
 ): Transaction {
+  const { runId, files, directories = [] } = configuration;
   for (const { path } of [...files, ...directories]) {
     if (targets.policy.resolve(path) !== path) throw new Error(`${path} now leads through a symbolic link`);
   }
@@ -78,19 +82,28 @@ export function planTransaction(
     .map((path) => ({ path, action: 'REMOVE' }) as const);
   const needed = [...writes.map(({ path }) => dirname(path)), ...directories.map(({ path }) => path)];
   const replacingFiles = displaced.filter((path) => lstatSync(path).isFile());
+  const { overrides, resets: allResets } = planOverrides(configuration, currentOverrides, targets);
+  const resets = allResets.filter(({ path }) => !displaced.some((obstacle) => isWithin(path, obstacle)));
+  const adjusted = new Set([...directories.map(({ path }) => path), ...directoriesOf(resets)]);
   return {
     run_id: runId,
     phase: 'PREPARING',
     changes: [...writes, ...removals],
     directories: [...new Set([...replacingFiles, ...needed.flatMap(missingDirectories)])],
-    adjusted: directories.flatMap(({ path }) => {
+    adjusted: [...adjusted].flatMap((path) => {
       const stats = lstatIfExists(path);
       return stats?.isDirectory()
         ? [{ path, mode: stats.mode & 0o7777, uid: stats.uid, gid: stats.gid }]
         : [];
     }),
     displaced,
+    overrides,
+    resets,
   };
+}
+
+function directoriesOf(resets: readonly Override[]): string[] {
+  return resets.filter(({ path }) => path.endsWith('/')).map(({ path }) => resolve(path));
 }
 
 /**
@@ -115,10 +128,14 @@ export function prepareFiles(
     if (createHash('sha256').update(content).digest('hex') !== file.sha256) {
       throw new Error(`the staged copy of ${file.path} is damaged`);
     }
-    prepareFile(file, index, content, targets, warnAbout(file.path));
+    const earlier = resetValues(transaction.resets ?? [], file.path);
+    prepareFile({ ...file, earlier }, index, content, targets, warnAbout(file.path));
   }
-  for (const [index, { path, original }] of transaction.changes.entries())
-    if (original) prepareFile(original, index, readOriginal(stateDir, path), targets, warnAbout(path));
+  for (const [index, { path, original }] of transaction.changes.entries()) {
+    if (original === undefined) continue;
+    const content = readOriginal(stateDir, path);
+    prepareFile({ ...original, earlier: original }, index, content, targets, warnAbout(path));
+  }
   syncParents(transaction);
 }
 
@@ -133,28 +150,49 @@ function prepareDirectories(
       if (!existsSync(aside)) renameSync(pinned, aside);
     });
   }
+  const { resets = [], adjusted } = transaction;
+  const attributesOf = (path: string) =>
+    withFallback(declared.find((each) => each.path === path) ?? {}, resetValues(resets, `${path}/`));
+  // A directory inherits its default group and setgid bit, so parents are set first, and new directories last.
+  const resetDirectories = directoriesOf(resets);
+  for (const path of adjusted.map((each) => each.path).sort()) {
+    if (resetDirectories.some((each) => isWithin(each, path)))
+      withPinnedParent(path, (pinned) => setDirectoryAttributes(pinned, attributesOf(path)));
+  }
   for (const path of transaction.directories) {
-    const attributes = declared.find((each) => each.path === path);
+    const attributes = attributesOf(path);
     withPinnedParent(path, (pinned) => {
       mkdirSync(pinned, { recursive: true, mode: 0o700 });
       // Another user may have created it first.
-      targets.assertTrustedDirectory(path, attributes?.uid);
+      targets.assertTrustedDirectory(path, attributes.uid);
       // By default, a setgid bit that was inherited from the parent is kept.
-      const mode = attributes?.mode ?? defaultDirectoryMode | (lstatSync(pinned).mode & 0o2000);
+      const mode = attributes.mode ?? defaultDirectoryMode | (lstatSync(pinned).mode & 0o2000);
       setDirectoryAttributes(pinned, { ...attributes, mode });
     });
   }
   for (const each of declared) withPinnedParent(each.path, (pinned) => setDirectoryAttributes(pinned, each));
 }
 
-function prepareFile(file: ManifestFile, index: number, content: Buffer, targets: Targets, warn: Warn): void {
+function withFallback({ mode, uid, gid }: Attributes, fallback: Attributes): Attributes {
+  return { mode: mode ?? fallback.mode, uid: uid ?? fallback.uid, gid: gid ?? fallback.gid };
+}
+
+function prepareFile(
+  file: ManifestFile & { readonly earlier: Attributes },
+  index: number,
+  content: Buffer,
+  targets: Targets,
+  warn: Warn,
+): void {
   withPinnedParent(file.path, (target) => {
     const temporary = temporaryPath(target, index);
-    const create = (mode: number) => createFile(temporary, content, { ...file, mode: file.mode ?? mode });
+    const create = (mode: number) =>
+      createFile(temporary, content, withFallback(file, { mode, ...file.earlier }));
     rmSync(temporary, { force: true });
     if (!existsSync(target)) return create(defaultFileMode);
     withRegularFile(target, (original, stats) => {
-      if (!targets.isPlanted(file, stats)) return createSuccessor(temporary, content, file, original, warn);
+      if (!targets.isPlanted(file, stats))
+        return createSuccessor(temporary, content, file, original, warn, file.earlier);
       warn(`it belonged to user ${stats.uid} in a shared directory; set its owner in the helper's reply`);
       create(withoutGroupAccess(defaultFileMode & stats.mode));
     });

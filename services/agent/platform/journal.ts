@@ -7,6 +7,7 @@ import { type ManagedServices, storedSettingsSchema } from '../../../shared/agen
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { replaceFileSync } from '../../../shared/files/replace-file.js';
 import { activationCauseSchema } from '../../../shared/model/activation-failure.js';
+import { attributeNames } from '../../../shared/model/attribute-resets.js';
 import { StartError } from '../../../shared/process/start-error.js';
 
 /** A file as it was before Slipway first replaced it. */
@@ -17,6 +18,18 @@ const originalSchema = z.object({
   mode: z.int(),
   uid: z.int().optional(),
   gid: z.int().optional(),
+});
+
+/** An attribute that Slipway has set. */
+const overrideSchema = z.object({
+  /** A directory's path ends with a slash. */
+  path: z.string(),
+  attribute: z.enum(attributeNames),
+  value: z.int(),
+  /** DEFAULT if Slipway created the path with the attribute. UNKNOWN if an older agent set it. */
+  earlier: z.union([z.int(), z.enum(['DEFAULT', 'UNKNOWN'])]),
+  /** Set if the group's bits in the earlier mode were the mask of an ACL. */
+  had_acl: z.literal(true).optional(),
 });
 
 const transactionSchema = z.object({
@@ -41,9 +54,13 @@ const transactionSchema = z.object({
   ),
   /** The originals that the transaction has saved. Known from INSTALLING on. */
   originals: z.array(originalSchema).optional(),
+  /** The journal's overrides after the commit. */
+  overrides: z.array(overrideSchema).optional(),
+  /** The attributes that return to their earlier values. */
+  resets: z.array(overrideSchema).optional(),
   /** The directories that the transaction creates, parents first. */
   directories: z.array(z.string()),
-  /** The existing directories that the configuration declares, with their previous attributes. */
+  /** The existing directories that the configuration declares or resets, with their previous attributes. */
   adjusted: z.array(z.object({ path: z.string(), mode: z.int(), uid: z.int(), gid: z.int() })).default([]),
   /** Slipway's own files that become directories, and the reverse. They are renamed until the transaction ends. */
   displaced: z.array(z.string()).default([]),
@@ -59,6 +76,8 @@ const journalSchema = z.object({
   replaced: z.array(z.string()).optional(),
   /** The originals of installed files. Unset if an older version made the last activation. */
   originals: z.array(originalSchema).optional(),
+  /** The attributes that Slipway has set and not reset. An older version deletes the list. */
+  overrides: z.array(overrideSchema).optional(),
   /** The files that hold a secret. */
   secret_paths: z.array(z.string()).optional(),
   /** The files with a secret in the latest activation, even if it is in progress or was rolled back. */
@@ -113,6 +132,7 @@ const journalSchema = z.object({
 });
 
 export type Original = z.output<typeof originalSchema>;
+export type Override = z.output<typeof overrideSchema>;
 export type Transaction = z.output<typeof transactionSchema>;
 export type Journal = Omit<z.output<typeof journalSchema>, 'format'>;
 

@@ -23,6 +23,8 @@ import {
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { acceptedUpdate } from '../../../shared/agent/state/update.js';
 import type { Clock } from '../../../shared/async/clock.js';
+import { ignoreErrors } from '../../../shared/errors.js';
+import { boundEarlierAttributes, type EarlierAttributes } from '../../../shared/model/attribute-resets.js';
 import {
   type FileOrigins,
   type FileRules,
@@ -47,6 +49,7 @@ import { FileHashes, readCredentialFile } from './installed-files.js';
 import { readJournal, writeJournal } from './journal.js';
 import { assertStaysUnmanaged, type Management, withServicePaths } from './management.js';
 import { restorableOriginals } from './originals.js';
+import { earlierAttributesOf } from './overrides.js';
 import { linksIn } from './paths.js';
 import { withholdOutput } from './private-output.js';
 import type { SiteProbe } from './reconnect.js';
@@ -203,6 +206,17 @@ export class LinuxPlatform implements Platform {
     } catch {
       return undefined;
     }
+  }
+
+  earlierAttributes({ directories = [] }: CommittedConfiguration): EarlierAttributes | undefined {
+    const { config } = this.#options;
+    return ignoreErrors(() => {
+      const journal = readJournal(config.state_dir);
+      const policy = new WritePolicy(withServicePaths(config, this.#managed));
+      return boundEarlierAttributes(
+        earlierAttributesOf(journal, new Targets(policy, journal, directories, true)),
+      );
+    });
   }
 
   unstoppedServices(): UnstoppedService[] | undefined {

@@ -1,7 +1,7 @@
 // Checks whether a file or directory can be installed at a path, given what is on the disk now.
 
 import { closeSync, constants, lstatSync, openSync, readdirSync, readFileSync, type Stats } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import type { DirectoryPlan } from '../../../shared/agent/state/files.js';
 import { errorCode } from '../../../shared/errors.js';
 import type { Journal } from './journal.js';
@@ -17,14 +17,20 @@ export class Targets {
   readonly #createdFiles: ReadonlySet<string>;
   readonly #createdDirectories: ReadonlySet<string>;
   readonly #declared: readonly Target[];
+  readonly #assignedOwners = new Map<string, number>();
   readonly #mountPoints = readMountPoints();
 
-  /** @param declared the directories of the configuration */
-  constructor(policy: WritePolicy, journal: Journal, declared: readonly Target[]) {
+  /**
+   * @param declared the directories of the configuration
+   * @param resetsAttributes true if the configuration resets or replaces each owner that Slipway has set
+   */
+  constructor(policy: WritePolicy, journal: Journal, declared: readonly Target[], resetsAttributes = false) {
     this.policy = policy;
     this.#createdFiles = new Set(journal.created);
     this.#createdDirectories = new Set(journal.created_directories);
     this.#declared = declared;
+    for (const { path, attribute, value, earlier } of resetsAttributes ? (journal.overrides ?? []) : [])
+      if (attribute === 'owner' && earlier !== 'UNKNOWN') this.#assignedOwners.set(resolve(path), value);
   }
 
   /**
@@ -47,10 +53,10 @@ export class Targets {
     return fits ? undefined : existing;
   }
 
-  /** Returns true if {@link check} passes for a file. */
-  accepts(file: Target): boolean {
+  /** Returns true if {@link check} passes. */
+  accepts(target: Target, kind: 'file' | 'directory' = 'file'): boolean {
     try {
-      this.check(file, 'file');
+      this.check(target, kind);
       return true;
     } catch {
       return false;
@@ -77,7 +83,8 @@ export class Targets {
     // Above the allowed directories, a group with write access is the administrator's choice, as for /var/log.
     const isShared =
       (parent.mode & 0o002) !== 0 || ((parent.mode & 0o020) !== 0 && this.policy.allows(dirname(path)));
-    return isShared && ![0, process.geteuid?.(), parent.uid, uid].includes(stats.uid);
+    const trusted = [0, process.geteuid?.(), parent.uid, uid, this.#assignedOwners.get(path)];
+    return isShared && !trusted.includes(stats.uid);
   }
 
   /**

@@ -33,5 +33,6 @@ export interface Configuration {
   readonly credentials?: CredentialList | undefined;
   /** The digest does not cover it. */
   readonly keepOriginals?: true | undefined;
+  readonly resetAttributes?: true | undefined;
   readonly reconnectTimeoutMs?: number | undefined;
 }

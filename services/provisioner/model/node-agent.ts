@@ -29,6 +29,7 @@ export interface NodeFeatures {
   readonly secrets?: boolean | undefined;
   readonly managed?: boolean | undefined;
   readonly reconnectCheck?: boolean | undefined;
+  readonly attributeResets?: boolean | undefined;
   readonly downloads?: boolean | undefined;
   /** Set if the agent can replace itself. */
   readonly architecture?: Architecture | undefined;

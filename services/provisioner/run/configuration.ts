@@ -40,6 +40,7 @@ export interface ConfigurationInput {
   readonly validForMs?: number | undefined;
   readonly credentialList?: CredentialList | undefined;
   readonly keepOriginals?: boolean | undefined;
+  readonly resetAttributes?: boolean | undefined;
   readonly reconnectTimeoutMs?: number | undefined;
 }
 
@@ -66,6 +67,7 @@ export function configurationFrom(input: ConfigurationInput): Configuration {
     ...(reply.secrets && { secrets: { ...reply.secrets, salt: randomBytes(32) } }),
     ...(reply.managed && { managedJson: JSON.stringify(reply.managed) }),
     ...(input.keepOriginals && { keepOriginals: true }),
+    ...(input.resetAttributes && { resetAttributes: true }),
     ...(input.reconnectTimeoutMs && { reconnectTimeoutMs: input.reconnectTimeoutMs }),
     ...(input.credentialList && { credentials: input.credentialList }),
     ...(input.validForMs !== undefined && { credentialsValidForMs: input.validForMs }),

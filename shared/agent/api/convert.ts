@@ -38,6 +38,7 @@ export function toConfiguration(request: ConfigureRequest): Configuration {
     credentialsValidForMs: request.credentialsValidFor && fromDuration(request.credentialsValidFor),
     credentials: fromWireCredentialList(request.credentials),
     keepOriginals: request.keepOriginals || undefined,
+    resetAttributes: request.resetAttributes || undefined,
     managedJson: request.managedJson,
     reconnectTimeoutMs: request.reconnectTimeout && fromDuration(request.reconnectTimeout),
   };

@@ -85,14 +85,15 @@ export class ConfigurationCommitter {
   ): Promise<void> {
     const { store, platform, admission, mutations, clock, provisioningByDefault, onCommitted } =
       this.#options;
-    const { digest, keepOriginals } = configuration;
+    const { digest, keepOriginals, resetAttributes } = configuration;
     const helperFiles = this.#helperFiles(configuration);
     const hasCredential = configuration.certificatePem !== '' || configuration.serverJwt !== '';
     const own = hasCredential ? await store.readOwnKeys() : noKeys;
     const validated = this.#checkAgainstKeys(configuration, ecdhKeyPair, own);
     if (
       isAlreadyCommitted(store.state, digest) &&
-      store.state.configuration?.keepOriginals === keepOriginals
+      store.state.configuration?.keepOriginals === keepOriginals &&
+      store.state.configuration?.resetAttributes === resetAttributes
     ) {
       await mutations.save((state) => adoptConfiguration(state, runId, clock.now()), guard);
       return;
@@ -103,6 +104,7 @@ export class ConfigurationCommitter {
       helperFiles,
       helperDirectories: configuration.directories,
       readOwnKeys: () => store.readOwnKeys(),
+      resetAttributes,
       managed: validated.managed,
     });
     const credentialFiles = sentCredentials(configuration, files);
@@ -114,6 +116,7 @@ export class ConfigurationCommitter {
         ...staged,
         ...(directories.length > 0 && { directories }),
         keepOriginals,
+        resetAttributes,
         managed: validated.managed,
         links,
         enablesProvisioning: enables || undefined,
@@ -161,6 +164,7 @@ export class ConfigurationCommitter {
     const hasHelperFiles = helperFiles.length + keptFiles.length > 0;
     if (!isRenewal && enablesProvisioning(validated.settings, { provisioningByDefault, hasHelperFiles }))
       throw new RefusedError({ reason: 'PROVISIONING_ENABLED' });
+    const resetAttributes = isRenewal ? undefined : configuration.resetAttributes;
     const standardFiles = filesOf(configuration, validated);
     const { files, directories, links } = await platform.planFiles({
       sslFolder: validated.sslFolder,
@@ -170,6 +174,7 @@ export class ConfigurationCommitter {
       readOwnKeys: async () => own,
       renewed: isRenewal ? installed : undefined,
       keptFiles,
+      resetAttributes,
       managed: validated.managed,
     });
     if (isRenewal) await this.#checkRenewal(installed, files, configuration);
@@ -185,6 +190,7 @@ export class ConfigurationCommitter {
         ...{ runId, kind, digest, replaces, status: 'COMMITTED', staging: staged.staging },
         files: staged.files.slice(0, files.length),
         keepOriginals: configuration.keepOriginals,
+        resetAttributes,
         reconnectTimeoutMs: isRenewal ? undefined : configuration.reconnectTimeoutMs,
         managed: validated.managed,
         secretPaths: secretPaths(configuration, files),

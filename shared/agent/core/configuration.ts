@@ -38,6 +38,7 @@ export interface Configuration {
   /** Undefined if the provisioner is older. */
   readonly credentials?: CredentialList | undefined;
   readonly keepOriginals?: true | undefined;
+  readonly resetAttributes?: true | undefined;
   /** JSON text, as received. */
   readonly managedJson?: string | undefined;
   /** How long the node has to connect to its site after an update's hooks. */

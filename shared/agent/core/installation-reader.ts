@@ -9,7 +9,13 @@ import type { Platform } from './platform.js';
 
 type Disk = Pick<
   Platform,
-  'driftedPaths' | 'fileOrigins' | 'hashFile' | 'readCredentialFile' | 'readSshHostKey' | 'unstoppedServices'
+  | 'driftedPaths'
+  | 'earlierAttributes'
+  | 'fileOrigins'
+  | 'hashFile'
+  | 'readCredentialFile'
+  | 'readSshHostKey'
+  | 'unstoppedServices'
 >;
 type Hashes = ReadonlyMap<string, string | undefined>;
 
@@ -17,6 +23,7 @@ export class InstallationReader {
   readonly #configuration: CommittedConfiguration;
   readonly #disk: Disk;
   readonly #origins: Installation['origins'];
+  readonly #earlierAttributes: Installation['earlierAttributes'];
   readonly #unstoppedServices: Installation['unstoppedServices'];
   /** Each credential by its path, with the state of its files when it was parsed. */
   readonly #cache = new Map<string, { readonly version: string; readonly credential: Credential }>();
@@ -25,6 +32,7 @@ export class InstallationReader {
     this.#configuration = configuration;
     this.#disk = disk;
     this.#origins = disk.fileOrigins(configuration);
+    this.#earlierAttributes = disk.earlierAttributes?.(configuration);
     this.#unstoppedServices = disk.unstoppedServices?.();
   }
 
@@ -51,6 +59,7 @@ export class InstallationReader {
       modifiedPaths: modified.slice(0, maxModifiedPaths),
       modifiedCount: modified.length,
       origins: this.#origins,
+      earlierAttributes: this.#earlierAttributes,
       unstoppedServices: this.#unstoppedServices,
     };
   }

@@ -37,6 +37,7 @@ export const fixedFeatures = {
   namedCertificates: true,
   secrets: true,
   reconnectCheck: true,
+  attributeResets: true,
 } as const;
 
 /** Ignores the order of the top-level facts, which depends on how fast each was collected. */

@@ -1,6 +1,7 @@
 // Defines what the agent core needs from the machine it runs on: facts, file placement, activation and
 // upgrades. The real agent and the mock node each implement it.
 
+import type { EarlierAttributes } from '../../model/attribute-resets.js';
 import type { FileOrigins, FileRules } from '../../model/file-rules.js';
 import type { UnstoppedService } from '../../model/installation.js';
 import type { NodeDirectory, NodeFile } from '../../model/node-files.js';
@@ -27,6 +28,9 @@ export interface Platform {
 
   /** Describes the installed configuration, once for each boot. Returns undefined instead of throwing. */
   fileOrigins(configuration: CommittedConfiguration): FileOrigins | undefined;
+
+  /** Like {@link fileOrigins}, for the attributes that a profile's configuration could reset. */
+  earlierAttributes?(configuration: CommittedConfiguration): EarlierAttributes | undefined;
 
   /** Undefined unless the node is managed. `architecture` is set if the agent can replace itself. */
   readonly management?: { readonly architecture: Architecture | undefined } | undefined;
@@ -115,6 +119,8 @@ export interface FilePlanRequest {
   readonly renewed?: CommittedConfiguration | undefined;
   /** For an update: the installed files that stay, with the paths and owners that an earlier plan gave them. */
   readonly keptFiles?: readonly FileContent[];
+  /** See {@link CommittedConfiguration.resetAttributes}. */
+  readonly resetAttributes?: true | undefined;
   /** The settings that come with the configuration. Their services' paths may be written. */
   readonly managed?: ManagedSettings | undefined;
 }

@@ -68,6 +68,8 @@ export interface CommittedConfiguration {
   readonly enablesProvisioning?: true | undefined;
   /** Set if the activation keeps the originals of the files that it replaces. */
   readonly keepOriginals?: true | undefined;
+  /** Set if an attribute that Slipway has set, and that this configuration omits, returns to its earlier value. */
+  readonly resetAttributes?: true | undefined;
   /** The symbolic links in the requested paths. Undefined if an older version committed the configuration. */
   readonly links?: readonly string[] | undefined;
   /** The agent's settings that await activation. From then on, the platform keeps them. */
@@ -177,6 +179,7 @@ export function commitConfiguration(
     | 'credentials'
     | 'credentialFiles'
     | 'keepOriginals'
+    | 'resetAttributes'
     | 'links'
   >,
   now: number,

@@ -83,6 +83,7 @@ export const appliedFields: readonly string[] = [
 /** The fields that a mock node accepts, but does not act on. */
 export const ignoredFields: Exceptions = {
   keepOriginals: 'A mock node has no files of its own',
+  resetAttributes: 'A mock node writes each file anew, so no file keeps an earlier attribute',
   reconnectTimeout: 'No hook runs, so an update cannot cut the node off',
   'managedJson.services': 'They are recorded, and no hook runs',
   'managedJson.discovery': 'The addresses are recorded, and never contacted',

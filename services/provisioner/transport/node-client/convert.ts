@@ -87,6 +87,7 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
     secrets,
     managed: reply.features?.managed,
     reconnectCheck: reply.features?.reconnectCheck,
+    attributeResets: reply.features?.attributeResets,
     downloads: reply.features?.downloads,
     architecture: architectures.find((each) => each === reply.features?.architecture),
   };
@@ -211,6 +212,7 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
     ...(configuration.directories.length > 0 && { directories: { items: [...configuration.directories] } }),
     ...(configuration.credentials && { credentials: toWireCredentialList(configuration.credentials) }),
     ...(configuration.keepOriginals && { keepOriginals: true }),
+    ...(configuration.resetAttributes && { resetAttributes: true }),
     ...(configuration.reconnectTimeoutMs && {
       reconnectTimeout: toDuration(configuration.reconnectTimeoutMs),
     }),

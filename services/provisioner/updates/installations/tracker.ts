@@ -156,6 +156,7 @@ export class InstallationTracker {
       modifiedPaths: installation?.modifiedPaths ?? [],
       modifiedCount: installation?.modifiedCount ?? 0,
       ...(installation?.origins && { origins: installation.origins }),
+      ...(installation?.earlierAttributes && { earlierAttributes: installation.earlierAttributes }),
       ...(installation?.unstoppedServices && { unstoppedServices: installation.unstoppedServices }),
       ...(superseded.length > 0 && { superseded }),
       ...(lacksDetails || lacksFacts ? { awaitsInspection: true } : { reportKey: report.key }),

@@ -135,3 +135,46 @@ test.each([
     expect(effectsOf({ ...update, input, hasReconnectTimeout }).lacksReconnectCheck).toBe(expected);
   },
 );
+
+test.each<[string, string, boolean, object, string[]]>([
+  [
+    'a file',
+    '/etc/web/a',
+    true,
+    { files: [{ path: '/www/a', content: '', owner: 'app' }] },
+    ['/www/a mode 0644'],
+  ],
+  [
+    'a file with mode 0',
+    '/etc/a',
+    true,
+    { files: [{ path: '/etc/a', content: '', mode: '0000' }] },
+    ['/etc/a owner 7'],
+  ],
+  ['a dropped file', '/etc/a', false, {}, []],
+  ['a key', '/etc/db/key.pem', true, tls('/etc/db'), ['/etc/db/key.pem owner 7']],
+  ['a standard file', '/etc/node/server.jwt', true, {}, []],
+  ["the machine's dropped directory", '/etc/db/', false, {}, ['/etc/db/ mode 0644', '/etc/db/ owner 7']],
+  ['a dropped new directory', '/etc/db/', true, {}, []],
+  [
+    'a new directory in use',
+    '/etc/db/',
+    true,
+    files('/etc/db/a/b'),
+    ['/etc/db/ mode 0644', '/etc/db/ owner 7'],
+  ],
+  ['a directory that a file replaces', '/etc/db/', false, files('/etc/db'), []],
+])("lists the resets of %s, but not for a helper's reply", async (_, path, isDefault, after, expected) => {
+  const items = [
+    { path, attribute: 'owner' as const, value: 7, isDefault },
+    { path, attribute: 'mode' as const, value: 0o644, isDefault },
+  ];
+  const update = await planned({}, after, { earlierAttributes: { items, truncated: true } });
+  const effects = effectsOf({
+    ...update,
+    profileReply: parseReply(JSON.stringify(after), { filesEnabled: true }),
+  });
+  expect(effects.resets.map((each) => Object.values(each).join(' '))).toEqual(expected);
+  expect(effects.resetsTruncated).toBe(true);
+  expect(effectsOf(update)).toMatchObject({ resets: [], resetsTruncated: undefined });
+});

@@ -1,4 +1,4 @@
-// Predicts an update's effects on a node: refused paths, the result for each dropped file, and the hooks that run.
+// Predicts an update's effects on a node: refused paths, the result for each dropped file or attribute, and the hooks that run.
 
 import { posix } from 'node:path';
 import {
@@ -12,13 +12,20 @@ import {
   sslFolder,
 } from '../../../../shared/agent/state/layout.js';
 import { type ManagedSettings, servicePaths } from '../../../../shared/agent/state/managed-settings.js';
+import {
+  type AttributeName,
+  attributeNames,
+  type EarlierAttribute,
+  resetRule,
+} from '../../../../shared/model/attribute-resets.js';
 import { type FileRules, fileId, isWithin, lacksUndo } from '../../../../shared/model/file-rules.js';
 import { credentialId, type Installation } from '../../../../shared/model/installation.js';
+import type { NodeDirectory } from '../../../../shared/model/node-files.js';
 import { plannedFiles } from '../../model/certificate-files.js';
 import { tlsIdOf, tlsRequestsOf } from '../../model/certificate-request.js';
 import { kindOfPart, managedPartName, partNameOf, partNames, tooManyFiles } from '../../model/delivery.js';
 import type { DeliveryMatch } from '../../model/delivery-match.js';
-import type { HelperInput } from '../../model/helper.js';
+import type { HelperInput, HelperReply } from '../../model/helper.js';
 import { keptCertificates, type UpdateContext } from '../../model/update-changes.js';
 import { pathsOf } from '../deliveries/digests.js';
 
@@ -30,6 +37,8 @@ export interface Effects
   readonly nodeHooks: boolean;
   readonly rulesKnown: boolean;
   readonly lacksReconnectCheck: true | undefined;
+  readonly resets: { path: string; attribute: AttributeName; value: string }[];
+  readonly resetsTruncated: true | undefined;
 }
 
 export interface PlannedUpdate extends UpdateContext {
@@ -37,6 +46,8 @@ export interface PlannedUpdate extends UpdateContext {
   readonly input: HelperInput;
   readonly installation: Installation | undefined;
   readonly managed?: ManagedSettings | undefined;
+  /** Undefined for a helper's reply, which resets no attribute. */
+  readonly profileReply?: Pick<HelperReply, 'files' | 'directories' | 'issueCertificate'> | undefined;
   readonly hasReconnectTimeout?: boolean;
 }
 
@@ -99,8 +110,10 @@ export function effectsOf(update: PlannedUpdate): Effects {
       )
       .map(({ name }) => name);
   const written = [...after].flatMap(([target, entry]) => (isWritten(target, entry) ? target : []));
+  const resets = resetsOf(update, after);
   const services = ownersOf([
     ...written,
+    ...resets.map(({ path }) => path),
     ...withFate('deleted', 'target'),
     ...withFate('restored', 'target'),
   ]);
@@ -118,6 +131,12 @@ export function effectsOf(update: PlannedUpdate): Effects {
     restored: withFate('restored'),
     leftInPlace: withFate('leftInPlace'),
     undetermined: withFate('undetermined'),
+    resets: resets.map(({ path, attribute, value }) => ({
+      path: (after.get(path) ?? before.get(path))?.path ?? path,
+      attribute,
+      value: attribute === 'mode' ? value.toString(8).padStart(4, '0') : String(value),
+    })),
+    resetsTruncated: update.profileReply && installation?.earlierAttributes?.truncated ? true : undefined,
     services,
     possibleServices: [...possible, ...droppedServices].filter((name) => !services.includes(name)),
     nodeHooks: rules?.nodeHooks ?? false,
@@ -127,6 +146,26 @@ export function effectsOf(update: PlannedUpdate): Effects {
       services.includes(name),
     ),
   };
+}
+
+/** Returns the reported attributes that the update resets, sorted by their location on the node. */
+function resetsOf(update: PlannedUpdate, after: ReadonlyMap<string, Entry>): EarlierAttribute[] {
+  const { profileReply: reply, installation } = update;
+  if (reply === undefined || installation?.earlierAttributes === undefined) return [];
+  const locate = locator(update);
+  const setBy = (entry: NodeDirectory) => attributeNames.filter((name) => (entry[name] ?? '') !== '');
+  // The agent itself sets these two attributes of each standard file.
+  const configured = new Map<string, AttributeName[]>(
+    [...after.keys()].map((target) => [target, ['mode', 'owner']]),
+  );
+  for (const file of [...reply.files, ...plannedFiles(reply.issueCertificate)])
+    configured.set(locate(file.path), setBy(file));
+  for (const directory of reply.directories) configured.set(`${locate(directory.path)}/`, setBy(directory));
+  const order = ({ path, attribute }: EarlierAttribute) => `${path}\0${attributeNames.indexOf(attribute)}`;
+  return installation.earlierAttributes.items
+    .filter(resetRule(configured))
+    .filter(({ path }) => !path.endsWith('/') || fateOf(path, after, update) !== 'deleted')
+    .sort((a, b) => (order(a) < order(b) ? -1 : 1));
 }
 
 /** A service that the node has run before is undone by activating it with its old files. */

@@ -176,6 +176,7 @@ function asReleased<T extends object>(message: T): T {
     'outsideValidity',
     'secrets',
     'reconnectCheck',
+    'attributeResets',
   ])
     Reflect.deleteProperty(copy, field);
   return copy;

@@ -88,6 +88,31 @@ export interface Installation {
    * leaves the list if the site adds it again.
    */
   unstoppedServices: UnstoppedService[];
+  /** Not set if there are none. */
+  earlierAttributes?: EarlierAttributes | undefined;
+}
+
+/** The attributes that ConfigureRequest.reset_attributes would change if the configuration omitted them. */
+export interface EarlierAttributes {
+  /** At most 16 KiB as JSON. */
+  items: EarlierAttribute[];
+  /** True if there are more. */
+  truncated: boolean;
+}
+
+/** The value that an attribute had before a configuration set it. */
+export interface EarlierAttribute {
+  /** Absolute, without symbolic links. A directory's path ends with a slash. */
+  path: string;
+  /** "mode", "owner" or "group". */
+  attribute: string;
+  /** Permission bits, a user ID or a group ID. */
+  value: number;
+  /**
+   * True if the agent created the path with the attribute, so that the value is its default. Such a directory is reset
+   * only if the configuration lists it or a path below it.
+   */
+  isDefault: boolean;
 }
 
 /** A dropped service that may still be running. */
@@ -237,6 +262,7 @@ function createBaseInstallation(): Installation {
     modifiedCount: 0,
     origins: undefined,
     unstoppedServices: [],
+    earlierAttributes: undefined,
   };
 }
 
@@ -259,6 +285,9 @@ export const Installation: MessageFns<Installation> = {
     }
     for (const v of message.unstoppedServices ?? []) {
       UnstoppedService.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.earlierAttributes !== undefined) {
+      EarlierAttributes.encode(message.earlierAttributes, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -324,6 +353,14 @@ export const Installation: MessageFns<Installation> = {
             message.unstoppedServices.push(UnstoppedService.decode(reader, reader.uint32()));
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.earlierAttributes = EarlierAttributes.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -349,6 +386,167 @@ export const Installation: MessageFns<Installation> = {
       ? FileOrigins.fromPartial(object.origins)
       : undefined;
     message.unstoppedServices = object.unstoppedServices?.map((e) => UnstoppedService.fromPartial(e)) || [];
+    message.earlierAttributes = (object.earlierAttributes !== undefined && object.earlierAttributes !== null)
+      ? EarlierAttributes.fromPartial(object.earlierAttributes)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseEarlierAttributes(): EarlierAttributes {
+  return { items: [], truncated: false };
+}
+
+export const EarlierAttributes: MessageFns<EarlierAttributes> = {
+  encode(message: EarlierAttributes, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items ?? []) {
+      EarlierAttribute.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.truncated !== undefined && message.truncated !== false) {
+      writer.uint32(16).bool(message.truncated);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EarlierAttributes {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEarlierAttributes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(EarlierAttribute.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.truncated = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<EarlierAttributes>): EarlierAttributes {
+    return EarlierAttributes.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<EarlierAttributes>): EarlierAttributes {
+    const message = createBaseEarlierAttributes();
+    message.items = object.items?.map((e) => EarlierAttribute.fromPartial(e)) || [];
+    message.truncated = object.truncated ?? false;
+    return message;
+  },
+};
+
+function createBaseEarlierAttribute(): EarlierAttribute {
+  return { path: "", attribute: "", value: 0, isDefault: false };
+}
+
+export const EarlierAttribute: MessageFns<EarlierAttribute> = {
+  encode(message: EarlierAttribute, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.path !== undefined && message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.attribute !== undefined && message.attribute !== "") {
+      writer.uint32(18).string(message.attribute);
+    }
+    if (message.value !== undefined && message.value !== 0) {
+      writer.uint32(24).uint32(message.value);
+    }
+    if (message.isDefault !== undefined && message.isDefault !== false) {
+      writer.uint32(32).bool(message.isDefault);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EarlierAttribute {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEarlierAttribute();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.attribute = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.value = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isDefault = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<EarlierAttribute>): EarlierAttribute {
+    return EarlierAttribute.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<EarlierAttribute>): EarlierAttribute {
+    const message = createBaseEarlierAttribute();
+    message.path = object.path ?? "";
+    message.attribute = object.attribute ?? "";
+    message.value = object.value ?? 0;
+    message.isDefault = object.isDefault ?? false;
     return message;
   },
 };

@@ -228,7 +228,11 @@ export interface Features {
     | boolean
     | undefined;
   /** True if the agent serves AgentReleaseService. Requires `architecture`. */
-  downloads?: boolean | undefined;
+  downloads?:
+    | boolean
+    | undefined;
+  /** True if the agent implements ConfigureRequest.reset_attributes. */
+  attributeResets?: boolean | undefined;
 }
 
 /** The request for GetJwt. */
@@ -485,7 +489,14 @@ export interface ConfigureRequest {
    * For an update: after the hooks, the node must make a new connection to discovery within this time, or else roll
    * back. From 1 s to 1 h. Sent only with Features.reconnect_check. Other kinds of run ignore it.
    */
-  reconnectTimeout?: Duration | undefined;
+  reconnectTimeout?:
+    | Duration
+    | undefined;
+  /**
+   * Returns each mode, owner and group that an earlier configuration has set, and that this one omits, to the value that
+   * it had before. Set for a profile's configuration. Sent only with Features.attribute_resets. A renewal ignores it.
+   */
+  resetAttributes?: boolean | undefined;
 }
 
 export interface ConfigureRequest_ActionPoliciesEntry {
@@ -901,6 +912,7 @@ function createBaseFeatures(): Features {
     architecture: undefined,
     reconnectCheck: undefined,
     downloads: undefined,
+    attributeResets: undefined,
   };
 }
 
@@ -953,6 +965,9 @@ export const Features: MessageFns<Features> = {
     }
     if (message.downloads !== undefined) {
       writer.uint32(128).bool(message.downloads);
+    }
+    if (message.attributeResets !== undefined) {
+      writer.uint32(136).bool(message.attributeResets);
     }
     return writer;
   },
@@ -1098,6 +1113,14 @@ export const Features: MessageFns<Features> = {
             message.downloads = reader.bool();
             continue;
           }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.attributeResets = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1131,6 +1154,7 @@ export const Features: MessageFns<Features> = {
     message.architecture = object.architecture ?? undefined;
     message.reconnectCheck = object.reconnectCheck ?? undefined;
     message.downloads = object.downloads ?? undefined;
+    message.attributeResets = object.attributeResets ?? undefined;
     return message;
   },
 };
@@ -2135,6 +2159,7 @@ function createBaseConfigureRequest(): ConfigureRequest {
     secrets: undefined,
     managedJson: undefined,
     reconnectTimeout: undefined,
+    resetAttributes: undefined,
   };
 }
 
@@ -2199,6 +2224,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     }
     if (message.reconnectTimeout !== undefined) {
       Duration.encode(message.reconnectTimeout, writer.uint32(162).fork()).join();
+    }
+    if (message.resetAttributes !== undefined) {
+      writer.uint32(168).bool(message.resetAttributes);
     }
     return writer;
   },
@@ -2382,6 +2410,14 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
             message.reconnectTimeout = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.resetAttributes = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2451,6 +2487,7 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     message.reconnectTimeout = (object.reconnectTimeout !== undefined && object.reconnectTimeout !== null)
       ? Duration.fromPartial(object.reconnectTimeout)
       : undefined;
+    message.resetAttributes = object.resetAttributes ?? undefined;
     return message;
   },
 };

@@ -144,7 +144,7 @@ export interface PlanEffects {
   deleted: string[];
   /** The files that would get their original back. */
   restored: string[];
-  /** The paths that would stay as they are. */
+  /** The paths that would stay as they are, apart from `resets`. */
   leftInPlace: string[];
   /** The files for which the agent has not reported which of these applies. */
   undetermined: string[];
@@ -168,6 +168,20 @@ export interface PlanEffects {
     | undefined;
   /** If the site has a reconnect_timeout: the new services among `services` that have no hook to undo their activate hook. */
   servicesWithoutUndo: string[];
+  /** The attributes that the profile no longer sets, and that would return to their earlier values. */
+  resets: AttributeReset[];
+  /** True if the agent has reported only some of the earlier values, so that `resets` may be incomplete. */
+  resetsTruncated?: boolean | undefined;
+}
+
+/** An attribute that would return to the value that it had before Slipway set it. */
+export interface AttributeReset {
+  /** A file, or a directory with a trailing slash. */
+  path: string;
+  /** "mode", "owner" or "group". */
+  attribute: string;
+  /** Four octal digits for a mode, and otherwise a decimal ID. */
+  value: string;
 }
 
 /** The request for PlanNodes. */
@@ -579,6 +593,8 @@ function createBasePlanEffects(): PlanEffects {
     possibleServices: [],
     lacksReconnectCheck: undefined,
     servicesWithoutUndo: [],
+    resets: [],
+    resetsTruncated: undefined,
   };
 }
 
@@ -613,6 +629,12 @@ export const PlanEffects: MessageFns<PlanEffects> = {
     }
     for (const v of message.servicesWithoutUndo ?? []) {
       writer.uint32(82).string(v!);
+    }
+    for (const v of message.resets ?? []) {
+      AttributeReset.encode(v!, writer.uint32(90).fork()).join();
+    }
+    if (message.resetsTruncated !== undefined) {
+      writer.uint32(96).bool(message.resetsTruncated);
     }
     return writer;
   },
@@ -710,6 +732,22 @@ export const PlanEffects: MessageFns<PlanEffects> = {
             message.servicesWithoutUndo.push(reader.string());
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.resets.push(AttributeReset.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.resetsTruncated = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -737,6 +775,87 @@ export const PlanEffects: MessageFns<PlanEffects> = {
     message.possibleServices = object.possibleServices?.map((e) => e) || [];
     message.lacksReconnectCheck = object.lacksReconnectCheck ?? undefined;
     message.servicesWithoutUndo = object.servicesWithoutUndo?.map((e) => e) || [];
+    message.resets = object.resets?.map((e) => AttributeReset.fromPartial(e)) || [];
+    message.resetsTruncated = object.resetsTruncated ?? undefined;
+    return message;
+  },
+};
+
+function createBaseAttributeReset(): AttributeReset {
+  return { path: "", attribute: "", value: "" };
+}
+
+export const AttributeReset: MessageFns<AttributeReset> = {
+  encode(message: AttributeReset, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.path !== undefined && message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.attribute !== undefined && message.attribute !== "") {
+      writer.uint32(18).string(message.attribute);
+    }
+    if (message.value !== undefined && message.value !== "") {
+      writer.uint32(26).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AttributeReset {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAttributeReset();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.attribute = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AttributeReset>): AttributeReset {
+    return AttributeReset.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AttributeReset>): AttributeReset {
+    const message = createBaseAttributeReset();
+    message.path = object.path ?? "";
+    message.attribute = object.attribute ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };

@@ -127,7 +127,7 @@ export interface PlanEffects {
   deleted: string[];
   /** The files that would get their original back. */
   restored: string[];
-  /** The paths that would stay as they are. */
+  /** The paths that would stay as they are, apart from `resets`. */
   leftInPlace: string[];
   /** The files for which the agent has not reported which of these applies. */
   undetermined: string[];
@@ -151,6 +151,20 @@ export interface PlanEffects {
     | undefined;
   /** If the site has a reconnect_timeout: the new services among `services` that have no hook to undo their activate hook. */
   servicesWithoutUndo: string[];
+  /** The attributes that the profile no longer sets, and that would return to their earlier values. */
+  resets: AttributeReset[];
+  /** True if the agent has reported only some of the earlier values, so that `resets` may be incomplete. */
+  resetsTruncated?: boolean | undefined;
+}
+
+/** An attribute that would return to the value that it had before Slipway set it. */
+export interface AttributeReset {
+  /** A file, or a directory with a trailing slash. */
+  path: string;
+  /** "mode", "owner" or "group". */
+  attribute: string;
+  /** Four octal digits for a mode, and otherwise a decimal ID. */
+  value: string;
 }
 
 /** The request for PlanNodes. */

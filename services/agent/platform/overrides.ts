@@ -1,0 +1,185 @@
+// Tracks each mode, owner and group that Slipway has set, with the value to which it returns if a profile stops setting it.
+
+import { lstatSync, type Stats } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import type { CommittedConfiguration } from '../../../shared/agent/state/node-state.js';
+import { ignoreErrors } from '../../../shared/errors.js';
+import { haveAcls, withoutGroupAccess } from '../../../shared/files/metadata.js';
+import { type Attributes, withRegularFile } from '../../../shared/files/safe-fs.js';
+import {
+  type AttributeName,
+  attributeNames,
+  type EarlierAttribute,
+  resetRule,
+} from '../../../shared/model/attribute-resets.js';
+import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.js';
+import { mayAssign } from './accounts.js';
+import type { Journal, Override, Transaction } from './journal.js';
+import { lstatIfExists } from './paths.js';
+import type { Targets } from './targets.js';
+
+type Assignment = Pick<Override, 'path' | 'attribute' | 'value'>;
+
+const fields = { mode: 'mode', owner: 'uid', group: 'gid' } as const;
+const setgid = 0o2000;
+
+/** Returns the overrides of a configuration that an older agent installed without recording the earlier values. */
+export function unknownOverrides(installed: CommittedConfiguration): Override[] {
+  return assignmentsOf(installed).map((each) => ({ ...each, earlier: 'UNKNOWN' }));
+}
+
+/** Returns the overrides that the configuration ends, and those that apply afterwards. Call it before any file changes. */
+export function planOverrides(
+  configuration: CommittedConfiguration,
+  current: readonly Override[],
+  targets: Targets,
+): { overrides: Override[]; resets: Override[] } {
+  const overrides = new Map(current.map((each) => [keyOf(each), each]));
+  const ended = configuration.resetAttributes ? endedBy(configuration, current, targets) : [];
+  for (const each of ended) overrides.delete(keyOf(each));
+  for (const each of assignmentsOf(configuration)) {
+    const earlier = overrides.get(keyOf(each)) ?? readEarlier(each, targets);
+    overrides.set(keyOf(each), { ...earlier, ...each });
+  }
+  return { overrides: [...overrides.values()], resets: ended.filter(canReset) };
+}
+
+/** Leaves out the paths that are gone, and the files that have their original back. */
+export function remainingOverrides(overrides: readonly Override[], restored: readonly string[]): Override[] {
+  return overrides.filter(({ path }) => !restored.includes(path) && statsOf(path) !== undefined);
+}
+
+/**
+ * Adds the overrides that outlast a rollback: those of its new directories that are not empty, and of stuck files.
+ *
+ * @param stuck the files that could not be restored
+ */
+export function overridesAfterRollback(
+  { overrides: current = [] }: Journal,
+  { overrides: planned, directories }: Transaction,
+  stuck: readonly { readonly path: string }[],
+): Journal['overrides'] {
+  // An older agent began the transaction, so the journal has no list either.
+  if (planned === undefined) return undefined;
+  const left = new Set([...stuck.map(({ path }) => path), ...directories.map((path) => `${path}/`)]);
+  const added = planned.filter(({ path }) => left.has(path) && statsOf(path) !== undefined);
+  return [...new Map([...current, ...added].map((each) => [keyOf(each), each])).values()];
+}
+
+/**
+ * Returns the values to which a path's attributes return. Its parent must already have its final attributes.
+ *
+ * @param path with a trailing slash for a directory
+ */
+export function resetValues(resets: readonly Override[], path: string): Attributes {
+  const own = resets.filter((each) => each.path === path);
+  return Object.fromEntries(own.map((each) => [fields[each.attribute], earlierValue(each)]));
+}
+
+/** Lists for plans the attributes that a reset would change. */
+export function earlierAttributesOf({ overrides = [] }: Journal, targets: Targets): EarlierAttribute[] {
+  return overrides.filter(canReset).flatMap((override) => {
+    const { path, attribute, earlier } = override;
+    const stats = statsOf(path);
+    if (stats === undefined) return [];
+    const value = earlierValue(override);
+    const current = attribute === 'mode' ? stats.mode & 0o7777 : stats[fields[attribute]];
+    if (value === current || !isAdjustable(path, targets)) return [];
+    return { path, attribute, value, isDefault: earlier === 'DEFAULT' };
+  });
+}
+
+function endedBy(
+  configuration: CommittedConfiguration,
+  current: readonly Override[],
+  targets: Targets,
+): Override[] {
+  const isReset = resetRule(new Map(entriesOf(configuration).map((each) => [each.path, namesSetBy(each)])));
+  return current
+    .filter((each) => isReset({ ...each, isDefault: each.earlier === 'DEFAULT' }))
+    .filter(({ path }) => isAdjustable(path, targets));
+}
+
+/** A dropped directory that the agent can no longer change must not fail every update. */
+function isAdjustable(path: string, targets: Targets): boolean {
+  if (!path.endsWith('/')) return true;
+  const directory = resolve(path);
+  const uid = statsOf(path)?.uid;
+  if (uid !== undefined && !mayAssign('user', uid)) return false;
+  return targets.policy.allows(directory) && targets.accepts({ path: directory, uid }, 'directory');
+}
+
+function canReset({ attribute, earlier }: Override): boolean {
+  if (earlier === 'UNKNOWN') return false;
+  if (earlier === 'DEFAULT' || attribute === 'mode') return true;
+  return mayAssign(attribute === 'owner' ? 'user' : 'group', earlier);
+}
+
+/** Returns the value that the path would get from a configuration without this attribute. */
+function readEarlier(
+  { path, attribute }: Assignment,
+  targets: Targets,
+): Pick<Override, 'earlier' | 'had_acl'> {
+  const stats = statsOf(path);
+  if (stats === undefined) return { earlier: 'DEFAULT' };
+  if (stats.isFile() && targets.isPlanted({ path }, stats))
+    return { earlier: attribute === 'mode' ? withoutGroupAccess(defaultFileMode & stats.mode) : 'DEFAULT' };
+  if (attribute !== 'mode') return { earlier: stats[fields[attribute]] };
+  if (stats.isDirectory()) return { earlier: stats.mode & 0o7777 };
+  // New content never gets a file's setuid, setgid and sticky bits.
+  const earlier = stats.mode & 0o777;
+  const dependsOnAcl = earlier !== withoutGroupAccess(earlier) && hasAcl(path);
+  return dependsOnAcl ? { earlier, had_acl: true } : { earlier };
+}
+
+function earlierValue({ path, attribute, earlier, had_acl: hadAcl }: Override): number {
+  if (typeof earlier !== 'number') return defaultValue(path, attribute);
+  // The group's bits were the mask of an ACL. Without that ACL, they would give the group new access.
+  return hadAcl && !hasAcl(path) ? withoutGroupAccess(earlier) : earlier;
+}
+
+/** Returns the value that a new file or directory would get at the path. */
+function defaultValue(path: string, attribute: AttributeName): number {
+  const parent = lstatSync(dirname(path));
+  const inheritedBit = parent.mode & setgid;
+  switch (attribute) {
+    case 'mode':
+      return path.endsWith('/') ? defaultDirectoryMode | inheritedBit : defaultFileMode;
+    case 'owner':
+      return process.geteuid?.() ?? 0;
+    case 'group':
+      return inheritedBit !== 0 && mayAssign('group', parent.gid) ? parent.gid : (process.getegid?.() ?? 0);
+  }
+}
+
+function hasAcl(path: string): boolean {
+  return ignoreErrors(() => withRegularFile(path, (descriptor) => haveAcls(descriptor)[0])) === true;
+}
+
+/** Returns undefined unless the path has an accessible entry of its kind. */
+function statsOf(path: string): Stats | undefined {
+  const stats = ignoreErrors(() => lstatIfExists(resolve(path)));
+  const hasKind = path.endsWith('/') ? stats?.isDirectory() : stats?.isFile();
+  return hasKind ? stats : undefined;
+}
+
+function entriesOf({ files, directories = [] }: CommittedConfiguration): (Attributes & { path: string })[] {
+  return [...files, ...directories.map((each) => ({ ...each, path: `${each.path}/` }))];
+}
+
+function namesSetBy(entry: Attributes): AttributeName[] {
+  return attributeNames.filter((attribute) => entry[fields[attribute]] !== undefined);
+}
+
+function assignmentsOf(configuration: CommittedConfiguration): Assignment[] {
+  return entriesOf(configuration).flatMap((entry) =>
+    attributeNames.flatMap((attribute) => {
+      const value = entry[fields[attribute]];
+      return value === undefined ? [] : { path: entry.path, attribute, value };
+    }),
+  );
+}
+
+function keyOf({ path, attribute }: Assignment): string {
+  return `${attribute} ${path}`;
+}
