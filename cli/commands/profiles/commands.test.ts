@@ -16,6 +16,23 @@ test('profiles check prints warnings, and fails on them only with --strict', asy
   expect([code, JSON.parse(out).ok]).toEqual([2, false]);
 });
 
+test.each([
+  ['/run/app/secret', 1],
+  ['/var/run/app/{{ identity }}', 1],
+  ['{{ vars.app.dir }}/secret', 1],
+  ['/runner/secret', 0],
+  ['run/secret', 0],
+])('profiles check --strict passes %s with %d notes', async (path, count) => {
+  const file = writeProfiles(
+    oneProfile('vars: { app: { dir: /run/app } }', `files: [{ path: "${path}", content: a }]`),
+  );
+  const { code, err } = await slipway(['profiles', 'check', file, '--strict']);
+  expect(code).toBe(0);
+  expect(err.match(/^note: profiles.yaml, line 5: .* a reboot removes it/gm) ?? []).toHaveLength(count);
+  const { notes = [] } = JSON.parse((await slipway(['profiles', 'check', file, '--json'])).out);
+  expect(notes).toHaveLength(count);
+});
+
 test('profiles check exits with 2 for an invalid or missing file', async () => {
   const file = writeProfiles(oneProfile('defr: a'));
   expect(await slipway(['profiles', 'check', file])).toMatchObject({

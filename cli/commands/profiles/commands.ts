@@ -7,6 +7,7 @@ import {
   type LoadOptions,
   loadProfiles,
   ProfileError,
+  profileNotes,
 } from '../../../services/provisioner/offline/profiles.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { expandHome } from '../../../shared/files/home.js';
@@ -106,6 +107,7 @@ async function check(file: string, options: CheckOptions, terminal: Terminal): P
   const warnings = [...loaded.warnings];
   for (const { isInSecretsDir, message } of await findUnreadableProfileFiles(expandHome(file, terminal.env)))
     if (options.secrets || !isInSecretsDir) warnings.push(message);
+  const notes = profileNotes(set);
   const ok = !options.strict || warnings.length === 0;
   const [profiles, rows] = [set.profiles.length, set.data?.rows.size ?? 0];
   const unreadSecrets = [...set.secrets].flatMap(([name, value]) => (value ? [] : name));
@@ -115,6 +117,7 @@ async function check(file: string, options: CheckOptions, terminal: Terminal): P
         ok,
         problems: [],
         warnings,
+        ...(notes.length > 0 && { notes }),
         revision: set.revision,
         profiles,
         dataRows: rows,
@@ -123,6 +126,7 @@ async function check(file: string, options: CheckOptions, terminal: Terminal): P
     );
   } else {
     for (const warning of warnings) terminal.err(`warning: ${printable(warning)}\n`);
+    for (const note of notes) terminal.err(`note: ${printable(note)}\n`);
     const why =
       options.secrets && !isPublished ? ', because secrets_dir is missing, unreadable or empty' : '';
     if (unreadSecrets.length > 0)

@@ -9,6 +9,7 @@ export {
 export { columnName, columnProblem } from '../configuration/profiles/data-table.js';
 export { type FileKind, ProfileFiles, readBounded } from '../configuration/profiles/files.js';
 export { type LoadedProfiles, type LoadOptions, loadProfiles } from '../configuration/profiles/load.js';
+export { profileNotes } from '../configuration/profiles/notes.js';
 export {
   type Evaluation,
   evaluateProfiles,
