@@ -8,7 +8,7 @@ import { type Clock, sleep } from '../../shared/async/clock.js';
 import { formatDuration } from '../../shared/config/durations.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import type { AgentConfig } from './config.js';
-import { usableName } from './identity.js';
+import { usableName } from './platform/machine-names.js';
 
 /** The conditions that the start waits for. */
 export interface BootProbes {

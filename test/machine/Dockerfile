@@ -11,7 +11,8 @@ RUN apt-get update -qq \
 ENV container=docker
 STOPSIGNAL SIGRTMIN+3
 # The engine mounts the container's own cgroup read-only, and systemd needs to write to it (cgroup v1 or v2).
-CMD ["sh", "-c", "mount -o remount,bind,rw /sys/fs/cgroup/systemd || mount -o remount,bind,rw /sys/fs/cgroup; exec /lib/systemd/systemd"]
+# It also mounts its own /etc/hostname. A test that creates /own-hostname boots with the file below that mount.
+CMD ["sh", "-c", "mount -o remount,bind,rw /sys/fs/cgroup/systemd || mount -o remount,bind,rw /sys/fs/cgroup; [ ! -e /own-hostname ] || umount /etc/hostname; exec /lib/systemd/systemd"]
 
 # Runs discovery and the provisioner. The test mounts the checkout at /opt/slipway.
 FROM base AS site

@@ -92,6 +92,10 @@ export class Container {
     await docker('stop', this.#name);
   }
 
+  async cutPower(): Promise<void> {
+    await docker('kill', this.#name);
+  }
+
   async powerOn(): Promise<void> {
     await docker('start', this.#name);
     await this.waitFor('systemctl is-active multi-user.target');

@@ -10,9 +10,11 @@ import { StartError } from '../../../shared/process/start-error.js';
 import { type AgentConfig, defaultListen, loadAgentConfig } from '../config.js';
 import { readNodeKey, readState } from '../control/state-dir.js';
 import { type Credentials, readCredentials } from '../credentials.js';
-import { defaultIdentity, readMachineNames } from '../identity.js';
+import { defaultIdentity } from '../identity.js';
 import { readCustomFacts } from '../platform/custom-facts.js';
+import { deliveredNames } from '../platform/delivered-names.js';
 import { readJournal } from '../platform/journal.js';
+import { readMachineNames } from '../platform/machine-names.js';
 import { findDirectoryProblem } from '../platform/paths.js';
 import { WritePolicy } from '../platform/write-policy.js';
 
@@ -47,13 +49,15 @@ export async function readSavedState(
   await readNodeKey(config.state_dir);
   readStatedTrust(config.state_dir);
   // A damaged journal must stop the start with a clear error, instead of failing every boot.
-  const { machine_id: machineId } = readJournal(config.state_dir);
+  const journal = readJournal(config.state_dir);
   if (config.identity !== undefined) return config.identity;
   const names = await readMachineNames();
   // Older versions did not record the machine ID.
+  const { machine_id: machineId } = journal;
   const wasConfiguredHere =
     machineId === undefined ? previous?.configuration !== undefined : machineId === names.machineId;
-  return defaultIdentity(names, previous && { identity: previous.identity, wasConfiguredHere }, warn);
+  const history = { wasConfiguredHere, deliveredNames: await deliveredNames(journal, previous, names) };
+  return defaultIdentity(names, previous && { identity: previous.identity, ...history }, warn);
 }
 
 /**

@@ -84,6 +84,10 @@ const journalSchema = z.object({
   new_secret_paths: z.array(z.string()).optional(),
   /** Set from when the node's name changes until the former node's credentials are removed. */
   renamed: z.boolean().optional(),
+  /** The host names that activations have given the machine. They do not change the node's name. */
+  delivered_names: z.array(z.string()).optional(),
+  /** The machine's IDs, and its host name, FQDN and static names, before an activation that has not ended yet. */
+  names_before: z.object({ machine: z.string(), names: z.array(z.string()) }).optional(),
   /** Directories that Slipway created. One is removed only if a file takes its place. */
   created_directories: z.array(z.string()).optional(),
   /** The machine ID at the last successful activation. A different one reveals a cloned disk. */
@@ -107,8 +111,12 @@ const journalSchema = z.object({
         service: z.string(),
         hook: z.enum(['activate', 'deactivate']),
         run_id: z.string(),
-        /** True if the previous step stops the service, which the machine may need. */
+        /** True if an earlier step stops the service, which the machine may need. */
         is_stopped: z.boolean().optional(),
+        /** True if that is the service's second stop. */
+        is_second_stop: z.boolean().optional(),
+        /** True if the update only added files, so that the service may not exist without it. */
+        may_be_new: z.boolean().optional(),
       }),
     )
     .optional(),

@@ -39,6 +39,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { Activation } from './activation.js';
 import { withInstalled } from './delivered-credentials.js';
+import { recordingNames } from './delivered-names.js';
 import type { FactsSettings } from './facts.js';
 import { FactsWatch } from './facts-watch.js';
 import { describeFailure } from './failure-text.js';
@@ -47,6 +48,7 @@ import { hookEnvironment } from './hook-environment.js';
 import { Hooks, type HooksOptions, type SpawnHook } from './hooks.js';
 import { FileHashes, readCredentialFile } from './installed-files.js';
 import { readJournal, writeJournal } from './journal.js';
+import type { MachineNames } from './machine-names.js';
 import { assertStaysUnmanaged, type Management, withServicePaths } from './management.js';
 import { restorableOriginals } from './originals.js';
 import { earlierAttributesOf } from './overrides.js';
@@ -72,6 +74,8 @@ export interface LinuxPlatformOptions {
   readonly management?: Management | undefined;
   /** Undefined for a node that does not report. */
   readonly probe?: SiteProbe | undefined;
+  /** Undefined if the identity does not depend on the machine's names. */
+  readonly readNames?: (() => Promise<MachineNames>) | undefined;
   /** The file with the agent's settings. */
   readonly settingsPath?: string | undefined;
   /** True during the trial of this version, which must not install anything. */
@@ -259,7 +263,7 @@ export class LinuxPlatform implements Platform {
   }
 
   async activate(store: NodeStore, _provisioningByDefault?: boolean, isEnrolled = false): Promise<boolean> {
-    const { config, management, isTrial, signal, clock, log } = this.#options;
+    const { config, management, readNames, isTrial, signal, clock, log } = this.#options;
     if (isTrial) await this.#dropAwaitingActivation(store);
     this.#hashes.clear();
     await this.#discardOtherIdentity(store);
@@ -287,7 +291,8 @@ export class LinuxPlatform implements Platform {
       clock,
       log,
     };
-    await new Activation(store, options).run();
+    const run = () => new Activation(store, options).run();
+    await (readNames ? recordingNames(config.state_dir, store.state, readNames, run) : run());
     this.#managed = management && readJournal(config.state_dir).managed;
     await this.#reportFallback(store);
     return store.state.configuration?.status !== 'INSTALLED';
@@ -340,7 +345,12 @@ export class LinuxPlatform implements Platform {
       `returning to provisioning mode: ${reason}`,
     );
     const journal = withInstalled(readJournal(config.state_dir), configuration?.files ?? []);
-    writeJournal(config.state_dir, { ...journal, renamed: true });
+    writeJournal(config.state_dir, {
+      ...journal,
+      renamed: true,
+      delivered_names: undefined,
+      names_before: undefined,
+    });
     const fresh = { ...initialState(identity), release };
     await store.replaceKeys(
       [],

@@ -9,6 +9,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { snapshot } from '../../support/directory-snapshot.js';
 import { Site, timeoutMs } from './site.js';
 
 const identity = 'web1.example.net';
@@ -64,3 +65,46 @@ test('an update does what its plan said, and the plan follows the settings of th
   site.agent({ SLIPWAY_IDENTITY: identity, SLIPWAY_ALLOWED_PATHS: at('other') });
   await expect.poll(plan, { timeout: timeoutMs, interval: 1_000 }).toMatchObject({ added: [at('other/a')] });
 });
+
+test.runIf(process.geteuid?.() === 0)(
+  'a revert resets the attributes that its plan lists, also those of a key',
+  async () => {
+    const site = await Site.start();
+    const app = site.newDirectory('app');
+    const edit = (file: object, certificate: object, directories?: object[]) => {
+      const files = [{ path: `${app}/etc/conf`, content: 'a', ...file }];
+      const profile = {
+        name: 'web',
+        match: { identity },
+        files,
+        directories,
+        certificate: { directory: app, ...certificate },
+      };
+      writeFileSync(join(site.root, 'profiles'), JSON.stringify({ profiles: [profile] }));
+      renameSync(join(site.root, 'profiles'), join(site.directory, 'profiles.yaml'));
+      return site.operator('plan');
+    };
+    const attributes = () =>
+      Object.entries(snapshot(app)).map(([path, text]) => [path, ...text.split(' ', 2)]);
+    await edit({}, {});
+    site.agent({ SLIPWAY_IDENTITY: identity, SLIPWAY_ALLOWED_PATHS: app });
+    await site.confirmed();
+    const before = attributes();
+
+    const change = await edit({ mode: '0600' }, { group: '1001' }, [{ path: `${app}/etc`, owner: '1002' }]);
+    expect(change.stdout).not.toContain('reset');
+    expect(await site.operator('update', identity)).toMatchObject({ code: 0 });
+    expect(attributes()).toContainEqual(['key.pem', '100640', '0:1001']);
+
+    const { stdout } = await edit({}, {});
+    expect(stdout.replaceAll(app, '').match(/(?<=reset +)\/.*/g)).toEqual([
+      '/ca.pem (group returns to 0)',
+      '/cert.pem (group returns to 0)',
+      '/etc/ (owner returns to 0)',
+      '/etc/conf (mode returns to 0644)',
+      '/key.pem (group returns to 0)',
+    ]);
+    expect(await site.operator('update', identity)).toMatchObject({ code: 0 });
+    expect(attributes()).toEqual(before);
+  },
+);

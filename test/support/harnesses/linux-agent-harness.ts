@@ -38,7 +38,7 @@ export class LinuxAgentHarness {
   identity = 'web-1.example.net' as Identity;
   hooks: Partial<PlatformSettings['hooks']> = {};
   services: PlatformSettings['services'] = {};
-  platformOptions: Pick<LinuxPlatformOptions, 'management' | 'probe'> = {};
+  platformOptions: Pick<LinuxPlatformOptions, 'management' | 'probe' | 'readNames'> = {};
   /** If true, the node also reports to {@link registry}, and generates ECDSA keys instead of RSA. */
   hasNodeKey = false;
   readonly registry = new FakeRegistry();
