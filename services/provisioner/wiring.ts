@@ -82,8 +82,6 @@ export interface Provisioner {
   /** Starts and stops the work on partitions as the membership gains and loses them. */
   readonly work: MemberWork;
   readiness(): Readiness;
-  /** Returns since when every discovery instance has been watched, in Unix milliseconds. Infinite if one is not. */
-  watchingSince(): number;
   /** Takes over the nodes of the partitions: loads their bindings and records, and resumes their pending confirmations. */
   restore(partitions: readonly number[]): Promise<void>;
   /** Starts watching discovery. Restore the stored pause and the partitions first. */
@@ -211,7 +209,6 @@ export function createProvisioner(
     caApproval,
     rolloutSite: createRolloutSite(base, network, planner, results),
     results,
-    watchingSince: () => network.sightings.watchingSince,
     updater,
     refusals: network.refusals,
     discoveryCas: network.discoveryCas,

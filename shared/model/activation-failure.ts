@@ -6,6 +6,8 @@ import type { RunId } from './identity.js';
 export const activationCauses = [
   'ROLLBACK_FAILED',
   'CUT_OFF',
+  // No agent reports it. The provisioner derives it from CUT_OFF.
+  'DISCOVERY_DOWN',
   'AGENT_UPGRADE_FAILED',
   'AGENT_FELL_BACK',
 ] as const;

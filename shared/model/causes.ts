@@ -7,7 +7,7 @@ export interface Cause {
   /** Continues "because". SOURCE stands for the node's profile or the helper. */
   readonly meaning: string;
   readonly remedy: Advice;
-  /** The reason of the failures that this code describes more exactly. They have that reason's effects. */
+  /** The reason of the failures that this code describes more exactly. They have that reason's effects, unless it sets `rollout`. */
   readonly refines?: string;
   /** Set if the code shows whether a profile or the helper decided. */
   readonly source?: 'PROFILE' | 'HELPER';
@@ -478,9 +478,16 @@ export const causes = {
     meaning: 'the change cut it off from the site',
     remedy: step(
       'EDIT',
-      'Unless discovery was down, fix or revert the change that cut the node off, such as a firewall rule or a route',
+      'Unless the network was down, fix or revert the change that cut the node off, such as a firewall rule or a route',
     ),
     refines: 'ACTIVATION_FAILED',
+  },
+  DISCOVERY_DOWN: {
+    meaning: 'discovery was down while the node waited to reconnect',
+    remedy:
+      'The content does not count as failed, so retry it. Check that "slipway status" shows discovery as connected',
+    refines: 'ACTIVATION_FAILED',
+    rollout: 'COUNT',
   },
   AGENT_UPGRADE_FAILED: {
     meaning: 'its agent could not be upgraded',

@@ -391,7 +391,7 @@ export class Activation {
         restoring: runId,
         services_to_restore: namesOf(due),
         unstopped_services: this.#journal.unstopped_services?.filter((each) => each.run_id !== runId),
-        undo_steps: suspects.length === 0 ? undefined : planUndo(suspects, transaction),
+        undo_steps: suspects.length === 0 ? undefined : planUndo(suspects, transaction, this.#journal),
       };
     }
     this.#save(undefined);

@@ -173,7 +173,7 @@ test.each<[string, Services, string[]]>([
   [
     'only stopping it helps',
     { vpn: { activate: block, deactivate: unblock } },
-    ['vpn.activate', 'vpn.deactivate'],
+    ['vpn.activate', 'vpn.deactivate', 'vpn.activate', 'vpn.deactivate'],
   ],
   ['nothing helps', { vpn: { ...vpn, activate: block } }, ['vpn.activate', 'vpn.deactivate', 'vpn.activate']],
 ])('stops a service that the machine already had only as a last resort: %s', async (_, services, hooks) => {
@@ -187,6 +187,33 @@ test.each<[string, Services, string[]]>([
   expect(await node.rollbackFailed()).toBe(isStopped);
   expect((await node.failure())?.includes('services.vpn stays stopped')).toBe(isStopped);
 });
+
+test.each([
+  ['replaced', unblock, ['activate', 'deactivate', 'activate']],
+  ['added', unblock, ['deactivate', 'activate']],
+  ['added', 'true', ['deactivate', 'activate']],
+])(
+  "an outage leaves the machine's service running if its file was %s (%s)",
+  async (how, deactivate, hooks) => {
+    const node = await new Machine().enrol();
+    node.write(how === 'replaced' ? 'web/conf' : 'web/other', 'original');
+    writeFileSync(node.blocked, '');
+    await node.update({ web: { activate: 'true', deactivate } });
+    expect(node.takeHooks().slice(1)).toEqual(hooks.map((hook) => `web.${hook}`));
+    expect([await node.failureCause(), await node.rollbackFailed()]).toEqual(['CUT_OFF', false]);
+  },
+);
+
+test.each([block, `test -e $APP/fw/conf && ${block}`])(
+  "undoes new firewalls in the machine's own directories: %s",
+  async (activate) => {
+    const node = await new Machine().enrol();
+    for (const name of ['fw', 'web']) node.write(`${name}/other`, 'original');
+    await node.update({ fw: { activate, deactivate: unblock }, web: vpn });
+    expect(node.takeHooks().at(-1)).toBe('web.activate');
+    expect([node.isBlocked, await node.rollbackFailed()]).toEqual([false, false]);
+  },
+);
 
 test('waits for the network after a reboot between two undo hooks', async () => {
   const node = await new Machine().enrol();

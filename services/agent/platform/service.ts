@@ -19,17 +19,18 @@ export class Service implements Workload {
   readonly hooks: Hooks;
   /** The file exists from just before the service's first hook starts until the activation ends. */
   readonly progress: ProgressFile;
-  readonly #paths: readonly string[];
+  /** Without symbolic links. */
+  readonly paths: readonly string[];
 
   constructor(name: string, { paths, ...commands }: ServiceSettings, options: HooksOptions) {
     this.name = name;
     this.hooks = new Hooks({ ...options, commands, service: name });
     this.progress = new ProgressFile(options.logDirectory, `service-${name}`);
-    this.#paths = resolvableDirectories(paths);
+    this.paths = resolvableDirectories(paths);
   }
 
   /** @param path without symbolic links */
   owns(path: string): boolean {
-    return this.#paths.some((directory) => isWithin(path, directory));
+    return this.paths.some((directory) => isWithin(path, directory));
   }
 }

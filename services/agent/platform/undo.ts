@@ -1,5 +1,6 @@
 // Gets a node back to its site if a rollback has left it cut off, by running hooks of the update's new services.
 
+import { existsSync } from 'node:fs';
 import type { DeactivationOptions } from './deactivation.js';
 import type { Journal, Transaction } from './journal.js';
 import { probeUntil, type ReconnectOptions } from './reconnect.js';
@@ -18,45 +19,82 @@ const maxSettlingMs = 20_000;
  * Returns the hooks to try, the least disruptive first.
  *
  * A service whose files were replaced may have run before Slipway knew it, and may carry the node's connection. It first
- * loads its restored files, and is activated again if its deactivation does not help.
+ * loads its restored files, and is activated again after its deactivation. So is a service that only gained a file in one
+ * of the machine's own directories, such as conf.d.
  */
-export function planUndo(services: readonly Service[], transaction: Transaction): UndoStep[] {
+export function planUndo(
+  services: readonly Service[],
+  transaction: Transaction,
+  journal: Journal,
+): UndoStep[] {
   const replaced = transaction.changes.filter(({ action }) => action === 'REPLACE');
   const adopted = services.filter((service) => replaced.some(({ path }) => service.owns(path)));
   const added = services.filter((service) => !adopted.includes(service));
-  const stoppable = adopted.filter(({ hooks }) => hooks.has('deactivate'));
+  const created = [...transaction.directories, ...(journal.created_directories ?? [])];
+  const extended = added.filter(({ paths }) =>
+    paths.some((path) => existsSync(path) && !created.includes(path)),
+  );
+  const isStoppable = ({ hooks }: Service) => hooks.has('deactivate');
   const step = ({ name }: Service, hook: UndoStep['hook']): UndoStep => ({
     service: name,
     hook,
     run_id: transaction.run_id,
   });
+  const restart = (service: Service): UndoStep => ({ ...step(service, 'activate'), is_stopped: true });
   return [
     ...adopted.map((service) => step(service, 'activate')),
-    ...added.reverse().map((service) => step(service, 'deactivate')),
-    ...stoppable
+    ...added.toReversed().map((service) => step(service, 'deactivate')),
+    ...extended.filter(isStoppable).map((service) => ({ ...restart(service), may_be_new: true })),
+    ...adopted
+      .filter(isStoppable)
       .reverse()
-      .flatMap((service) => [
-        step(service, 'deactivate'),
-        { ...step(service, 'activate'), is_stopped: true },
-      ]),
+      .flatMap((service) => [step(service, 'deactivate'), restart(service)]),
   ];
 }
 
-/** Runs the journal's steps, each at most once, until the node reaches its site. */
+/**
+ * Runs the journal's steps, each at most once, until the node reaches its site. The site may have returned by itself, so
+ * each service that the machine may need is then started again. It stays stopped only if it cuts the node off a second time.
+ */
 export async function undoWhileCutOff(options: UndoOptions): Promise<void> {
-  const { journal, record, recordRollbackFailure } = options;
-  const steps = journal().undo_steps;
-  if (steps === undefined) return;
-  for (const [index, step] of steps.entries()) {
-    if (await reachesSite(options)) {
-      if (step.is_stopped) await recordRollbackFailure(step.run_id, describeStopped(step));
-      break;
+  const { journal, record, recordRollbackFailure, log } = options;
+  if (journal().undo_steps === undefined) return;
+  for (let steps = journal().undo_steps ?? []; steps.length > 0; steps = journal().undo_steps ?? []) {
+    const isConnected = await reachesSite(options);
+    const step = isConnected ? dueRestart(steps) : steps[0];
+    if (step === undefined) break;
+    const later = steps.filter((each) => each !== step);
+    if (isConnected && step.is_second_stop) {
+      if (!step.may_be_new) await recordRollbackFailure(step.run_id, describeStopped(step));
+      record({ undo_steps: later });
+      continue;
     }
-    record({ undo_steps: steps.slice(index + 1) });
+    record({ undo_steps: isConnected ? [...secondStop(step), ...later] : later });
     const failure = await runStep(step, options);
-    if (failure !== undefined) await recordRollbackFailure(step.run_id, failure);
+    if (failure === undefined) continue;
+    // The activate hook of a new service often fails without its files.
+    if (step.may_be_new)
+      log.warn(
+        { event: 'service_not_restarted', why: failure },
+        'cannot start a service again after the rollback',
+      );
+    else await recordRollbackFailure(step.run_id, failure);
   }
   record({ undo_steps: undefined });
+}
+
+/** Returns the first step that starts a service whose deactivate hook has already run. */
+function dueRestart(steps: readonly UndoStep[]): UndoStep | undefined {
+  const running = steps.filter(({ hook }) => hook === 'deactivate').map(({ service }) => service);
+  return steps.find((step) => step.is_stopped && !running.includes(step.service));
+}
+
+/** Returns the steps that follow if the restart cuts the node off again. */
+function secondStop(restart: UndoStep): UndoStep[] {
+  return [
+    { service: restart.service, hook: 'deactivate', run_id: restart.run_id },
+    { ...restart, is_second_stop: true },
+  ];
 }
 
 async function reachesSite(options: UndoOptions): Promise<boolean> {
@@ -66,9 +104,8 @@ async function reachesSite(options: UndoOptions): Promise<boolean> {
   return (await probeUntil(deadline, async () => await probe?.(managed), options)) === undefined;
 }
 
-/** The node cannot know whether the service had cut it off, or the site has just returned, so the operator decides. */
 function describeStopped({ service }: UndoStep): string {
-  return `services.${service} stays stopped, because the node connected only after its deactivate hook; start it if the machine needs it`;
+  return `services.${service} stays stopped, because it cut the node off twice, even with the machine's original files; repair it, and start it if the machine needs it`;
 }
 
 /** Returns a description of the hook's failure, or undefined. */

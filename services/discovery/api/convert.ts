@@ -10,7 +10,7 @@ import {
   type Position as WirePosition,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { toWireCheckIn } from '../../../shared/grpc/installation.js';
-import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { Node } from '../model/node.js';
 import type { NodeEvent } from '../model/node-event.js';
@@ -45,7 +45,7 @@ export function wireNode(node: Node): WireNode {
   };
 }
 
-function wireEvent(epoch: string, revision: number, event: NodeEvent): WireEvent {
+function wireEvent(epoch: string, revision: number, event: NodeEvent, startedAt?: number): WireEvent {
   const provisioned = event.type === 'PROVISIONED' || event.type === 'CHECKED_IN' ? event : undefined;
   return {
     epoch,
@@ -56,12 +56,13 @@ function wireEvent(epoch: string, revision: number, event: NodeEvent): WireEvent
     runId: provisioned?.runId ?? '',
     configurationDigest: bytes(provisioned?.configurationDigest ?? ''),
     newcomer: event.type === 'CONFLICT' ? wireNode(event.newcomer) : undefined,
+    startedAt: event.node.activationFailure ? optionalTimestamp(startedAt) : undefined,
   };
 }
 
 /** Serialises an event as a WatchNodesResponse. */
-export function encodeEvent(epoch: string, revision: number, event: NodeEvent): Buffer {
-  return encodeMessage({ $case: 'event', value: wireEvent(epoch, revision, event) });
+export function encodeEvent(epoch: string, revision: number, event: NodeEvent, startedAt?: number): Buffer {
+  return encodeMessage({ $case: 'event', value: wireEvent(epoch, revision, event, startedAt) });
 }
 
 /** Serialises the WatchNodesResponse that marks a watch as complete up to `position`. */

@@ -31,7 +31,7 @@ import type { EventLog } from '../watch/event-log.js';
 import { matches, type NodeFilter } from '../watch/filter.js';
 import { OvertakenError, type SnapshotSource, watch } from '../watch/watch.js';
 import { filterArgument, positionArgument } from './arguments.js';
-import { encodeEvent, encodeSynced, wireNode } from './convert.js';
+import { encodeSynced, wireNode } from './convert.js';
 import { EncodedEvents } from './encoded-events.js';
 import { pageOf } from './page.js';
 
@@ -57,7 +57,7 @@ export const discoveryServiceDefinition = {
 /** Creates the handlers for {@link discoveryServiceDefinition}. */
 export function discoveryService(options: DiscoveryServiceOptions) {
   const { log, events, cycles } = options;
-  const encoded = new EncodedEvents(events.epoch);
+  const encoded = new EncodedEvents(events.epoch, options.clock.now());
   const slicer = new TimeSlicer(options.clock);
   return {
     watchNodes: serverStream<WatchNodesRequest, Buffer>(log, async (request, { signal }, write) => {
@@ -113,7 +113,7 @@ function watchNodes(
         case 'EVENT':
           return write(encoded.get(item.revision, item.event));
         case 'SNAPSHOT':
-          return write(encodeEvent(epoch, item.revision, item.event));
+          return write(encoded.encode(item.revision, item.event));
         case 'SYNCED':
           return write(encodeSynced({ epoch, revision: item.revision }, intervalMs));
       }

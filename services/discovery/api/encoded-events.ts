@@ -9,17 +9,25 @@ const cacheSize = 4096;
 /** Holds the events of one epoch, keyed by revision. */
 export class EncodedEvents {
   readonly #epoch: string;
+  readonly #startedAt: number;
   readonly #slots: { readonly revision: number; readonly bytes: Buffer }[] = [];
 
-  constructor(epoch: string) {
+  /** @param startedAt the start of the epoch, in Unix milliseconds */
+  constructor(epoch: string, startedAt: number) {
     this.#epoch = epoch;
+    this.#startedAt = startedAt;
+  }
+
+  /** Like {@link get}, but bypasses the cache, because the events of a snapshot share one revision. */
+  encode(revision: number, event: NodeEvent): Buffer {
+    return encodeEvent(this.#epoch, revision, event, this.#startedAt);
   }
 
   /** Returns the event as a serialised WatchNodesResponse. */
   get(revision: number, event: NodeEvent): Buffer {
     const slot = this.#slots[revision % cacheSize];
     if (slot?.revision === revision) return slot.bytes;
-    const bytes = encodeEvent(this.#epoch, revision, event);
+    const bytes = this.encode(revision, event);
     if (slot === undefined || slot.revision < revision)
       this.#slots[revision % cacheSize] = { revision, bytes };
     return bytes;

@@ -30,7 +30,7 @@ export function whyNotFailed({ isStopped }: Change, rollout: Rollout): string | 
 
 /** Call it once the change's rollout has ended in failure. @throws the store's error */
 export async function decideUndo(
-  context: Pick<ChangeContext, 'publisher' | 'isPaused' | 'watchingSince'>,
+  context: Pick<ChangeContext, 'publisher' | 'isPaused'>,
   finder: Pick<UndoFinder, 'failedWith' | 'failedNodes' | 'hasFailed' | 'find'>,
   history: ChangeHistory,
   change: Change,
@@ -42,7 +42,7 @@ export async function decideUndo(
     return { declined: 'another revision has been published since' };
   if (context.isPaused()) return { declined: 'the site is paused' };
   const failed = await finder.failedWith(change.revision);
-  if (!failed.some((node) => provesFailure(node, change, context.watchingSince())))
+  if (!failed.some((node) => provesFailure(node, change)))
     return { declined: 'no node has shown that the content is at fault, so the cause may be an outage' };
   const earlier = `the replaced revision ${shortRevision(replaced.id)}`;
   const earlierChange = findChange(history, changeIdOf(replaced));
@@ -69,11 +69,9 @@ export async function decideUndo(
   return { target: replaced };
 }
 
-/** A node also rolls back if it cannot reach discovery, which proves nothing unless discovery was up. */
-function provesFailure({ failure }: FailedNode, change: Change, watchingSince: number): boolean {
-  const { reason, failureCause, rollout, requestedAt = 0 } = failure;
+function provesFailure({ failure }: FailedNode, change: Change): boolean {
+  const { reason, rollout, requestedAt = 0 } = failure;
   const predatesChange = rollout !== change.rollout && requestedAt < change.startedAt;
   if (predatesChange) return false;
-  if (failureCause === 'CUT_OFF' && watchingSince > requestedAt) return false;
   return findCause(reason)?.provesFailure === true;
 }

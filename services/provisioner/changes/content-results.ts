@@ -91,9 +91,9 @@ export class ContentResults implements EventSink {
     if (cached !== undefined) return cached;
     const failed = new Set<string>();
     for (const rollout of relevant.toReversed()) {
-      for await (const { identity, result, reason } of this.#options.rollouts.latestResults(rollout)) {
+      for await (const { identity, result, reason, cause } of this.#options.rollouts.latestResults(rollout)) {
         if (result === 'SUCCEEDED') failed.delete(identity);
-        else if (result === 'FAILED' && isLastingFailure(reason)) failed.add(identity);
+        else if (result === 'FAILED' && isLastingFailure(reason, cause)) failed.add(identity);
       }
       if (rollout.lateFailure !== undefined) failed.add(rollout.lateFailure);
     }

@@ -24,6 +24,4 @@ export interface ChangeContext extends Pick<RolloutContext, 'membership' | 'sign
   /** Resolves when the events so far are durable. */
   flushEvents(): Promise<void>;
   isPaused(): boolean;
-  /** Returns since when this process has watched every discovery instance, in Unix milliseconds. Infinite if one is down. */
-  watchingSince(): number;
 }

@@ -20,7 +20,8 @@ export function contentFailureOf(record: NodeRecord, overdueRun?: string): Conte
   const { state, update, earlierFailure, revision = '' } = record;
   if (state !== 'CONFIRMED') return failedFirstConfiguration(record);
   const last = lastFailedUpdate(record);
-  const failure = last && [last, earlierFailure].find((each) => each && concernsContent(each.reason));
+  const failure =
+    last && [last, earlierFailure].find((each) => each && concernsContent(each.reason, each.failureCause));
   if (failure !== undefined) return failure;
   const fallback = currentFallback(record);
   if (fallback !== undefined) {
@@ -49,10 +50,11 @@ function failedFirstConfiguration({
 }
 
 /** Returns true if a failure counts against its content even after the node's record has dropped it. */
-export function isLastingFailure(reason: string): boolean {
-  return concernsContent(reason) && !findCause(reason)?.isOverdue;
+export function isLastingFailure(reason: string, cause?: string): boolean {
+  return concernsContent(reason, cause) && !findCause(reason)?.isOverdue;
 }
 
-function concernsContent(reason: string): boolean {
-  return findCause(reason)?.rollout === undefined;
+/** Returns false if the site, an operator or the node's absence has caused the failure. */
+export function concernsContent(reason: string, cause: string | undefined): boolean {
+  return findCause(reason, cause)?.rollout === undefined;
 }

@@ -71,6 +71,8 @@ export interface ProvisionedEvent {
   readonly isCheckIn?: true;
   /** Set if the node rolled back its last update or renewal. */
   readonly updateFailure?: ActivationFailure;
+  /** With `updateFailure`: when the discovery process started, by its own clock. Older releases do not send it. */
+  readonly discoveryStartedAt?: number | undefined;
 }
 
 /** A second machine claimed the identity of a live node. */

@@ -26,7 +26,7 @@ interface PublishingParts
   extends Pick<PublisherOptions, 'peers' | 'offer'>,
     Pick<ChangeContext, 'membership' | 'rollouts' | 'flushEvents'> {
   readonly provisioner: Pick<PublisherOptions, 'plannerFor' | 'events'> &
-    Pick<ChangeContext, 'planner' | 'rolloutSite' | 'results' | 'nodes' | 'watchingSince'> & {
+    Pick<ChangeContext, 'planner' | 'rolloutSite' | 'results' | 'nodes'> & {
       readonly pause: Pick<OperatorPause, 'record'>;
     };
 }

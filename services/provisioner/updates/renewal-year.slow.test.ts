@@ -46,6 +46,8 @@ test('1,000 nodes keep valid credentials through restarts and a week of outage, 
     const started = new Updater({
       renewalSite: () => ({ approvedCas: {}, isEnrolmentClosed: false, endsWithCa: () => false }),
       acknowledger: { add: () => {}, close: () => {} },
+      sightings: { upSince: () => 0 },
+      reconnectTimeoutMs: 0,
       lateFailures: { count: async () => {} },
       profilesLoadedAt: () => 0,
       receivesReports: () => true,

@@ -15,7 +15,7 @@ import type { NodeRecords } from '../history/records/node-records.js';
 import { awaitsProof, yieldsToRenewals } from '../model/agent-upgrade.js';
 import type { Binding } from '../model/binding.js';
 import type { UpdateRequest } from '../model/event.js';
-import type { HostEvent, SightedNode } from '../model/node-event.js';
+import type { HostEvent, ProvisionedEvent, SightedNode } from '../model/node-event.js';
 import type { NodeRecord, RecordedUpdate } from '../model/node-record.js';
 import { installedRun, isOpen } from '../model/node-record.js';
 import type { CancelCause } from '../model/outcome.js';
@@ -24,6 +24,7 @@ import { rolloutCaller } from '../model/rollout-caller.js';
 import { ControlError, refuseIfRetired } from '../operator/control-error.js';
 import type { Acknowledger } from './acknowledger.js';
 import type { InstallationTracker } from './installations/tracker.js';
+import { attributeToOutage } from './outage.js';
 import { nextRenewal } from './renewals/next-renewal.js';
 import { RenewalPacer } from './renewals/renewal-pacer.js';
 import type { UpdateWorkerOptions } from './update-worker.js';
@@ -34,6 +35,8 @@ export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | '
   readonly bindingOf: (identity: Identity) => Binding | undefined;
   readonly tracker: Pick<InstallationTracker, 'follow' | 'checkedIn'>;
   readonly acknowledger: Pick<Acknowledger, 'add' | 'close'>;
+  readonly sightings: { upSince(event: ProvisionedEvent): number };
+  readonly reconnectTimeoutMs: number;
   readonly renewalSite: () => RenewalSite;
   readonly lateFailures: {
     count(identity: Identity, failure: ActivationFailure, lastUpdate?: RecordedUpdate): Promise<void>;
@@ -138,7 +141,7 @@ export class Updater {
     records.update(identity, (current) => checkedIn(current, recorded, now));
     const { updateFailure } = event;
     if (updateFailure?.cause === 'AGENT_FELL_BACK') this.#noteFallback(record, updateFailure);
-    else this.#noteRollback(record, updateFailure);
+    else this.#noteRollback(record, event);
     const runId = checkIn.updateRunId ?? event.runId;
     // A replayed report may be older than the record, so it can only move the record forwards.
     if (event.isReplayed && isBehind(record, runId)) return;
@@ -257,14 +260,21 @@ export class Updater {
     this.#done.set(worker, done);
   }
 
-  #noteRollback({ identity, update, renewal }: NodeRecord, failure: ActivationFailure | undefined): void {
+  #noteRollback({ identity, update, renewal }: NodeRecord, event: ProvisionedEvent): void {
+    const { updateFailure: failure } = event;
     const run = [update, renewal].find((each) => each?.runId === failure?.runId);
     if (failure === undefined || run === undefined) return;
-    const { runId, cause, message } = failure;
-    const reason = activationReason(cause);
+    const reason = activationReason(failure.cause);
     // Every later report repeats the failure.
     if (run.state === 'CONFIRMED' || run.reason === reason) return;
-    this.#options.events.publish({
+    const { sightings, reconnectTimeoutMs, events } = this.#options;
+    const { runId, cause, message } = attributeToOutage(
+      failure,
+      run,
+      sightings.upSince(event),
+      reconnectTimeoutMs,
+    );
+    events.publish({
       type: 'UPDATE_FAILED',
       identity,
       runId,

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Nat, natAddresses, whyNoNat } from '../../support/e2e/nat.js';
@@ -105,5 +105,43 @@ test.skipIf(whyNoNat())(
     await n1.logged(/activation_succeeded/, 2);
     await run('provisioner', 'site').logged(/"update_confirmed"/);
     expect(motds()).toEqual(['new', 'old']);
+  },
+);
+
+test.skipIf(whyNoNat())(
+  "a node stops the machine's own firewall if only deactivate removes the new rule",
+  async () => {
+    const { nat, root, operator, edit, motds } = await open('3s');
+    mkdirSync(join(root, 'firewall'));
+    writeFileSync(join(root, 'firewall/rules'), 'table inet site {}\n');
+    edit('new', { activate: `nft -f ${root}/firewall/rules`, deactivate: 'nft delete table inet site' });
+    const { stdout } = await operator('update', '--match', 'n1', '--yes', '--json');
+    expect(JSON.parse(stdout).results).toMatchObject([{ reason: 'ACTIVATION_FAILED' }]);
+    expect(motds()).toEqual(['old', 'old']);
+    expect(nat.run('node', 'nft list ruleset')).toMatch(/^table inet site \{\s*\}\s*$/);
+    expect((await operator('why', 'n1')).text).toContain('the change cut it off');
+  },
+);
+
+test.skipIf(whyNoNat()).each(['discovery', 'both services'])(
+  'an update that is rolled back during an outage of %s does not count against its content',
+  async (down) => {
+    const { root, run, operator, edit, motds, discovery, provisioner, n1 } = await open('3s');
+    const pids = down === 'discovery' ? [discovery.pid] : [discovery.pid, provisioner.pid];
+    edit('new', {
+      activate: `if mkdir ${root}/once; then sleep 3; kill -KILL ${pids.join(' ')}; fi`,
+      rollback: 'true',
+    });
+    await operator('update', '--all', '--yes', '--detach');
+    await n1.logged(/activation_failed/);
+    await run('discovery', 'site').logged(/"started"/);
+    const next =
+      down === 'discovery' ? provisioner : run('provisioner', 'site', { SLIPWAY_RECONNECT_TIMEOUT: '3s' });
+    await next.logged(/"update_failed"/);
+
+    expect((await operator('why', 'n1')).text).toMatch(/because discovery was down.*slipway update n1/);
+    expect((await operator('plan')).text).toContain('To apply the changes, run: slipway update');
+    expect(await operator('update', '--all', '--yes')).toMatchObject({ code: 0 });
+    expect(motds()).toEqual(['new', 'new']);
   },
 );

@@ -71,7 +71,8 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
         return skipped('UNCHANGED', 'the only differences are local edits; pass --force to overwrite them');
       if (update.state === 'UNCHANGED')
         return skipped('UNCHANGED', 'the node already has this configuration');
-      if (update.state === 'FAILED') return failed(update.reason, update.message);
+      if (update.state === 'FAILED')
+        return { ...failed(update.reason, update.message), cause: update.failureCause };
       return update.state === 'CONFIRMED' ? succeeded : undefined;
     },
   },

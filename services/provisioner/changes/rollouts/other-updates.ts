@@ -1,6 +1,6 @@
 // Follows the updates that a rollout has not sent, but that count towards its batch size and its first nodes.
 
-import { findCause } from '../../../../shared/model/causes.js';
+import { concernsContent } from '../../model/content-failure.js';
 import { parseFingerprint } from '../../model/fingerprint.js';
 import { isOpen, type NodeRecord, type RecordedUpdate } from '../../model/node-record.js';
 import type { RolloutSite } from './context.js';
@@ -100,7 +100,7 @@ export class OtherUpdates {
 
   /** Returns true if a followed update has failed on the content that the rollout delivers. */
   async #hasFailed(rollout: Rollout, identity: string, update: RecordedUpdate | undefined): Promise<boolean> {
-    if (update?.state !== 'FAILED' || findCause(update.reason)?.rollout !== undefined) return false;
+    if (update?.state !== 'FAILED' || !concernsContent(update.reason, update.failureCause)) return false;
     if (!this.#followed.has(identity) || this.#followed.get(identity) === update.runId) return false;
     if (rollout.revision !== '' && update.revision === rollout.revision) return true;
     // A site without profiles has no revision, and a later revision can leave this node's content alone.

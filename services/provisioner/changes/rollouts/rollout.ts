@@ -15,7 +15,14 @@ export const entriesSchema = z.array(
   z.object({
     batch: z.object({ number, total: number, first: text, last: text }).optional(),
     node: z
-      .object({ identity: text, result, reason: text, message: text, output: text.optional() })
+      .object({
+        identity: text,
+        result,
+        reason: text,
+        cause: text.optional(),
+        message: text,
+        output: text.optional(),
+      })
       .optional(),
   }),
 );

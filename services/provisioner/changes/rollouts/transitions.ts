@@ -154,7 +154,7 @@ export function withAbsenceEnded(
 function withResult(
   rollout: Rollout,
   { identity }: Pick<SelectedNode, 'identity'>,
-  { result, reason, message }: NodeResult,
+  { result, reason, cause, message }: NodeResult,
 ): Rollout {
   const lines = message
     .trim()
@@ -162,7 +162,7 @@ function withResult(
     .split(/[\r\n]+/)
     .map(printable);
   const [summary = '', ...output] = keepEnds(lines.join('\n'), maxMessageBytes).split('\n');
-  const node = { identity, result, reason, message: summary, output: output.join('\n') || undefined };
+  const node = { identity, result, reason, cause, message: summary, output: output.join('\n') || undefined };
   const counts = { ...rollout.counts, [result]: rollout.counts[result] + 1 };
   return { ...rollout, counts, recent: [...rollout.recent, { node }] };
 }

@@ -69,6 +69,8 @@ export function createUpdater(
     records: base.records,
     tracker,
     renewalSite,
+    sightings,
+    reconnectTimeoutMs: base.config.reconnect_timeout,
     lateFailures: new LateFailures(rollouts, base.log),
     owns: runs.owns,
     startRun: createUpdateRunner({ ...runs.runner, updateChecks, renewalSite }),

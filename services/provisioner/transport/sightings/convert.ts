@@ -51,7 +51,7 @@ export function toNodeEvent(event: WireEvent, discovery: string, discoveryAddres
         type: 'PROVISIONED',
         node,
         ...(event.type === NodeEventType.CHECKED_IN && { isCheckIn: true }),
-        ...(updateFailure && { updateFailure }),
+        ...(updateFailure && { updateFailure, discoveryStartedAt: event.startedAt?.getTime() }),
         at: event.time?.getTime() || undefined,
         runId: parseRunId(event.runId),
         configurationDigest: event.configurationDigest.length === 32 ? hex(event.configurationDigest) : '',

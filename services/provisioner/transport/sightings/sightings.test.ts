@@ -202,3 +202,26 @@ describe('revocations', () => {
     expect(await sightings.describeObstacles('tokens')).toEqual([expect.stringContaining('192.0.2.2:7412')]);
   });
 });
+
+it('counts discovery as up from its start, or from the end of the last outage of all its instances', async () => {
+  const network = new Network();
+  const [first, second] = ['10.0.0.1:7412', '10.0.0.2:7412'];
+  network.answer = ['10.0.0.1', '10.0.0.2'];
+  network.listen(first);
+  network.listen(second);
+  const start = network.clock.now();
+  const sightings = await network.watch('discovery:7412');
+  const epoch = network.processes.get(first) ?? '';
+  const upSince = (discoveryStartedAt?: number) =>
+    sightings.upSince({ node: { discovery: 'discovery:7412', epoch }, discoveryStartedAt } as never);
+  expect([upSince(start - 5), upSince()]).toEqual([start - 5, start]);
+
+  network.close(first);
+  await network.clock.advance(60_000);
+  network.processes.set(first, epoch);
+  await network.clock.advance(10_000);
+  expect(upSince(start - 5)).toBe(start);
+  network.close(second);
+  await network.clock.advance(1);
+  expect(upSince(start - 5)).toBeGreaterThanOrEqual(start + 60_000);
+});

@@ -2,7 +2,7 @@
 
 import type { AcknowledgedCheckIn } from '../../../../shared/model/check-in.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { SightedNode } from '../../model/node-event.js';
+import type { ProvisionedEvent, SightedNode } from '../../model/node-event.js';
 import type { RevocationKind } from '../../model/revocation.js';
 import { ServiceWatches, type ServiceWatchesOptions } from './service-watches.js';
 import type { Watch, WatchStatus } from './watch.js';
@@ -45,10 +45,13 @@ export class Sightings {
     return this.#services.flatMap((service) => service.statuses);
   }
 
-  /** Since when every watch has been connected, in Unix milliseconds. Infinite if one is not. */
-  get watchingSince(): number {
-    const times = this.statuses.map(({ connected, since }) => (connected ? since : Number.POSITIVE_INFINITY));
-    return times.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...times);
+  /** Returns since when an instance of the event's discovery service has been up, in Unix milliseconds. It can be infinite. */
+  upSince({ node, discoveryStartedAt = Number.POSITIVE_INFINITY }: ProvisionedEvent): number {
+    const instances = this.statuses.filter(({ discovery }) => discovery === node.discovery);
+    const watched = instances.filter(({ connected }) => connected).map(({ since }) => since);
+    // A watch that has never failed began with this provisioner, and shows nothing about the time before.
+    const hasFailed = instances.some(({ epoch, lastError }) => epoch === node.epoch && lastError !== '');
+    return Math.min(...watched, hasFailed ? Number.POSITIVE_INFINITY : discoveryStartedAt);
   }
 
   /** A human-readable reason why no watch is connected; undefined if any is. */

@@ -10,6 +10,7 @@ import type { Diagnose } from '../../diagnosis/diagnose.js';
 import { rules } from '../../diagnosis/rules.js';
 import type { SiteTraits } from '../../diagnosis/subject.js';
 import { currentFallback } from '../../model/agent-upgrade.js';
+import { contentFailureOf } from '../../model/content-failure.js';
 import { configurationIdOf, type Delivery } from '../../model/delivery.js';
 import { reportedFiles } from '../../model/delivery-match.js';
 import {
@@ -229,7 +230,9 @@ export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanC
   const diagnosis = context.diagnose({ ...record, assessment });
   const findings = diagnosis.findings.filter(({ code }) => !rules[code].isPlanResult);
   const verdict = { ...compared, ...overridingVerdict(record, compared, findings) };
-  const hasFailed = findings.some(({ code }) => failedUpdateCodes.includes(code));
+  const wasOutage =
+    lastFailedUpdate(record)?.failureCause === 'DISCOVERY_DOWN' && contentFailureOf(record) === undefined;
+  const hasFailed = !wasOutage && findings.some(({ code }) => failedUpdateCodes.includes(code));
   const wouldSendSameContent =
     compared.supersedes === undefined && compared.result !== 'UNCHANGED' && !compared.isFrozen;
   const mayRepeatOthers = compared.result === 'CHANGED' && !compared.hasNewContent;

@@ -240,7 +240,11 @@ export interface NodeEvent {
   /** For PROVISIONED and CHECKED_IN: the digest of that configuration, 32 bytes. */
   configurationDigest: Buffer;
   /** For CONFLICT: the conflicting node, which is not offered for provisioning. */
-  newcomer: Node | undefined;
+  newcomer:
+    | Node
+    | undefined;
+  /** Set if the node has an activation_failure: when this discovery process started, by its own clock. */
+  startedAt?: Date | undefined;
 }
 
 /** The request for ListNodes. */
@@ -1138,6 +1142,7 @@ function createBaseNodeEvent(): NodeEvent {
     runId: "",
     configurationDigest: Buffer.alloc(0),
     newcomer: undefined,
+    startedAt: undefined,
   };
 }
 
@@ -1169,6 +1174,9 @@ export const NodeEvent: MessageFns<NodeEvent> = {
     }
     if (message.newcomer !== undefined) {
       Node.encode(message.newcomer, writer.uint32(66).fork()).join();
+    }
+    if (message.startedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.startedAt), writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -1250,6 +1258,14 @@ export const NodeEvent: MessageFns<NodeEvent> = {
             message.newcomer = Node.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.startedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1277,6 +1293,7 @@ export const NodeEvent: MessageFns<NodeEvent> = {
     message.newcomer = (object.newcomer !== undefined && object.newcomer !== null)
       ? Node.fromPartial(object.newcomer)
       : undefined;
+    message.startedAt = object.startedAt ?? undefined;
     return message;
   },
 };
