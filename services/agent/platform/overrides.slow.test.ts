@@ -3,6 +3,7 @@ import { chmodSync, chownSync, mkdirSync, rmSync, statSync, symlinkSync } from '
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import type { Call } from '../../../shared/agent/core/call.js';
 import type { Configuration } from '../../../shared/agent/core/configuration.js';
 import { agentConfiguration } from '../../../test/support/agent-configurations.js';
 import { boundCall } from '../../../test/support/agent-updates.js';
@@ -10,7 +11,7 @@ import { snapshot } from '../../../test/support/directory-snapshot.js';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
 import { readJournal, writeJournal } from './journal.js';
 
-/** Entries by their path below the allowed directory. A directory's path ends with a slash. */
+/** Entries by their path below the allowed directory. A path that ends with a slash is a directory, and `key.pem` is a TLS key. */
 type Profile = Record<string, { mode?: number; owner?: string; group?: string; content?: string }>;
 
 const isRoot = process.geteuid?.() === 0;
@@ -28,9 +29,12 @@ class Machine extends LinuxAgentHarness {
       Object.entries(profile)
         .filter(([path]) => path.endsWith('/') === isDirectory)
         .map(([path, { content, ...attributes }]) => this.file(path.replace(/\/$/, ''), content, attributes));
+    const files = entries(false);
+    const key = files.find(({ path }) => path.endsWith('key.pem'));
     const configuration = agentConfiguration({
       configurationJson: '{}',
-      files: [this.file('motd'), ...entries(false)],
+      files: [this.file('motd'), ...files.filter((each) => each !== key)],
+      tlsKey: key && { ...key, mode: key.group ? 0o640 : 0o600, content: await this.#newPublicKey(call) },
       directories: entries(true),
       keepOriginals: true,
       resetAttributes: true,
@@ -40,6 +44,11 @@ class Machine extends LinuxAgentHarness {
     await this.agent.restart(call, 0);
     this.#isConfigured = !(await this.boot());
     return await this.failure();
+  }
+
+  async #newPublicKey(call: Call) {
+    const { csrPem } = await this.agent.prepareCertificates(call, { tls: true, sshDirectory: '' });
+    return execFileSync('openssl', ['req', '-noout', '-pubkey'], { input: csrPem });
   }
 
   async reprovision() {
@@ -60,8 +69,10 @@ class Machine extends LinuxAgentHarness {
     return statSync(join(this.allowed, path)).mode & 0o7777;
   }
 
+  /** Each update has a new TLS key, so its content is left out. */
   tree() {
-    return snapshot(this.allowed);
+    const entries = Object.entries(snapshot(this.allowed));
+    return Object.fromEntries(entries.map(([path, text]) => [path, text.replace(/(?<=PRIVATE KEY).*/s, '')]));
   }
 }
 
@@ -82,6 +93,7 @@ describe('random profiles', () => {
       'old/': directory(...modes),
       'old/conf': file,
       'old/added': file,
+      'old/key.pem': optional({ owner: account, group: account }),
       'new/': directory(...modes),
       'new/deep/': directory(...modes),
       'new/deep/conf': file,
@@ -91,6 +103,7 @@ describe('random profiles', () => {
     new Machine()
       .own('old/', 0o751, 1003, 1004)
       .own('old/conf', 0o660, 1005, 1006)
+      .own('old/key.pem', 0o640, 0, 1008)
       .own('shared/', 0o3777, 0, 1007);
   const parameters = { seed: Number(process.env.FC_SEED ?? 1), numRuns: Number(process.env.FC_RUNS ?? 20) };
 
