@@ -99,6 +99,10 @@ export function warnAboutNodes(
     planned(selected, ({ effects }) => (effects?.servicesWithoutUndo.length ?? 0) > 0),
   );
   warn(
+    'the new /etc/hostname can make an older agent delete its keys; first upgrade the agent of',
+    planned(selected, ({ effects }) => effects?.mayLoseIdentity === true),
+  );
+  warn(
     'slipway plan predicts a failure for',
     planned(selected, (plan) => sectionOf(plan) === PlanResult.FAILED),
   );

@@ -43,6 +43,7 @@ export interface NodeSupport {
   readonly nodeSupportsNamedCertificates?: boolean | undefined;
   readonly nodeSupportsSecrets?: boolean | undefined;
   readonly nodeChecksReconnect?: boolean | undefined;
+  readonly nodeKeepsIdentity?: boolean | undefined;
   readonly nodeIsManaged?: boolean | undefined;
   /** Null if the agent cannot replace itself. */
   readonly nodeArchitecture?: Architecture | null | undefined;
@@ -59,6 +60,7 @@ export function supportOf({ features, enrolment }: NodeDescription): NodeSupport
     nodeSupportsNamedCertificates: features.namedCertificates === true,
     nodeSupportsSecrets: features.secrets === true,
     nodeChecksReconnect: features.reconnectCheck,
+    nodeKeepsIdentity: features.keepsIdentity,
     nodeIsManaged: features.managed === true,
     nodeArchitecture: features.architecture ?? null,
     nodeIsEnrolled: enrolment !== undefined,

@@ -30,6 +30,7 @@ export interface NodeFeatures {
   readonly managed?: boolean | undefined;
   readonly reconnectCheck?: boolean | undefined;
   readonly attributeResets?: boolean | undefined;
+  readonly keepsIdentity?: boolean | undefined;
   readonly downloads?: boolean | undefined;
   /** Set if the agent can replace itself. */
   readonly architecture?: Architecture | undefined;

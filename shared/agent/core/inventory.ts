@@ -38,6 +38,7 @@ export const fixedFeatures = {
   secrets: true,
   reconnectCheck: true,
   attributeResets: true,
+  keepsIdentity: true,
 } as const;
 
 /** Ignores the order of the top-level facts, which depends on how fast each was collected. */

@@ -88,6 +88,7 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
     managed: reply.features?.managed,
     reconnectCheck: reply.features?.reconnectCheck,
     attributeResets: reply.features?.attributeResets,
+    keepsIdentity: reply.features?.keepsIdentity,
     downloads: reply.features?.downloads,
     architecture: architectures.find((each) => each === reply.features?.architecture),
   };

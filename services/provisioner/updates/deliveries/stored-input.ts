@@ -43,6 +43,7 @@ const schema = z.object({
   nodeSupportsNamedCertificates: z.boolean().default(false),
   nodeSupportsSecrets: z.boolean().default(false),
   nodeChecksReconnect: z.boolean().optional(),
+  nodeKeepsIdentity: z.boolean().optional(),
   nodeIsManaged: z.boolean().default(false),
   nodeArchitecture: z.enum(architectures).nullable().catch(null),
 });

@@ -39,6 +39,7 @@ export interface Effects
   readonly lacksReconnectCheck: true | undefined;
   readonly resets: { path: string; attribute: AttributeName; value: string }[];
   readonly resetsTruncated: true | undefined;
+  readonly mayLoseIdentity: true | undefined;
 }
 
 export interface PlannedUpdate extends UpdateContext {
@@ -46,6 +47,7 @@ export interface PlannedUpdate extends UpdateContext {
   readonly input: HelperInput;
   readonly installation: Installation | undefined;
   readonly managed?: ManagedSettings | undefined;
+  readonly files?: HelperReply['files'];
   /** Undefined for a helper's reply, which resets no attribute. */
   readonly profileReply?: Pick<HelperReply, 'files' | 'directories' | 'issueCertificate'> | undefined;
   readonly hasReconnectTimeout?: boolean;
@@ -142,6 +144,7 @@ export function effectsOf(update: PlannedUpdate): Effects {
     nodeHooks: rules?.nodeHooks ?? false,
     rulesKnown: rules !== undefined,
     lacksReconnectCheck: update.hasReconnectTimeout && !input.nodeChecksReconnect ? true : undefined,
+    mayLoseIdentity: !input.nodeKeepsIdentity && renamesMachine(update, written) ? true : undefined,
     servicesWithoutUndo: newWithoutUndo(update, rules, [...before.keys()]).filter((name) =>
       services.includes(name),
     ),
@@ -166,6 +169,17 @@ function resetsOf(update: PlannedUpdate, after: ReadonlyMap<string, Entry>): Ear
     .filter(resetRule(configured))
     .filter(({ path }) => !path.endsWith('/') || fateOf(path, after, update) !== 'deleted')
     .sort((a, b) => (order(a) < order(b) ? -1 : 1));
+}
+
+/** Returns true if the update writes a name other than the node's, with or without its domain, to /etc/hostname. */
+function renamesMachine(update: PlannedUpdate, written: readonly string[]): boolean {
+  const locate = locator(update);
+  const target = locate('/etc/hostname');
+  if (!written.includes(target)) return false;
+  const file = update.files?.find(({ path }) => locate(path) === target);
+  const name = /^\s*([^\s#]+)/m.exec(file?.content.toString() ?? '')?.[1]?.toLowerCase();
+  const { identity } = update.input;
+  return name !== undefined && name !== identity && name !== identity.split('.')[0];
 }
 
 /** A service that the node has run before is undone by activating it with its old files. */

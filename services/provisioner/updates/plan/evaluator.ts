@@ -259,6 +259,7 @@ export class Evaluator {
       input,
       installation,
       managed: reply.managed,
+      files: reply.files,
       profileReply: profile ? reply : undefined,
       hasReconnectTimeout: Boolean(config.reconnect_timeout),
       next: { ...next, credentials: { ...next.credentials, helperSigns } },

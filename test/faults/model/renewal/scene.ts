@@ -177,6 +177,7 @@ function asReleased<T extends object>(message: T): T {
     'secrets',
     'reconnectCheck',
     'attributeResets',
+    'keepsIdentity',
   ])
     Reflect.deleteProperty(copy, field);
   return copy;

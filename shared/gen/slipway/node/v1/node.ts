@@ -232,7 +232,11 @@ export interface Features {
     | boolean
     | undefined;
   /** True if the agent implements ConfigureRequest.reset_attributes. */
-  attributeResets?: boolean | undefined;
+  attributeResets?:
+    | boolean
+    | undefined;
+  /** True if the node keeps its identity when a configuration changes the machine's host name. */
+  keepsIdentity?: boolean | undefined;
 }
 
 /** The request for GetJwt. */
@@ -913,6 +917,7 @@ function createBaseFeatures(): Features {
     reconnectCheck: undefined,
     downloads: undefined,
     attributeResets: undefined,
+    keepsIdentity: undefined,
   };
 }
 
@@ -968,6 +973,9 @@ export const Features: MessageFns<Features> = {
     }
     if (message.attributeResets !== undefined) {
       writer.uint32(136).bool(message.attributeResets);
+    }
+    if (message.keepsIdentity !== undefined) {
+      writer.uint32(144).bool(message.keepsIdentity);
     }
     return writer;
   },
@@ -1121,6 +1129,14 @@ export const Features: MessageFns<Features> = {
             message.attributeResets = reader.bool();
             continue;
           }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.keepsIdentity = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1155,6 +1171,7 @@ export const Features: MessageFns<Features> = {
     message.reconnectCheck = object.reconnectCheck ?? undefined;
     message.downloads = object.downloads ?? undefined;
     message.attributeResets = object.attributeResets ?? undefined;
+    message.keepsIdentity = object.keepsIdentity ?? undefined;
     return message;
   },
 };

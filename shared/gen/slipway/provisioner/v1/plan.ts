@@ -171,7 +171,11 @@ export interface PlanEffects {
   /** The attributes that the profile no longer sets, and that would return to their earlier values. */
   resets: AttributeReset[];
   /** True if the agent has reported only some of the earlier values, so that `resets` may be incomplete. */
-  resetsTruncated?: boolean | undefined;
+  resetsTruncated?:
+    | boolean
+    | undefined;
+  /** True if the update writes another name to /etc/hostname, and the agent is too old to keep the node's identity then. */
+  mayLoseIdentity?: boolean | undefined;
 }
 
 /** An attribute that would return to the value that it had before Slipway set it. */
@@ -595,6 +599,7 @@ function createBasePlanEffects(): PlanEffects {
     servicesWithoutUndo: [],
     resets: [],
     resetsTruncated: undefined,
+    mayLoseIdentity: undefined,
   };
 }
 
@@ -635,6 +640,9 @@ export const PlanEffects: MessageFns<PlanEffects> = {
     }
     if (message.resetsTruncated !== undefined) {
       writer.uint32(96).bool(message.resetsTruncated);
+    }
+    if (message.mayLoseIdentity !== undefined) {
+      writer.uint32(104).bool(message.mayLoseIdentity);
     }
     return writer;
   },
@@ -748,6 +756,14 @@ export const PlanEffects: MessageFns<PlanEffects> = {
             message.resetsTruncated = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.mayLoseIdentity = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -777,6 +793,7 @@ export const PlanEffects: MessageFns<PlanEffects> = {
     message.servicesWithoutUndo = object.servicesWithoutUndo?.map((e) => e) || [];
     message.resets = object.resets?.map((e) => AttributeReset.fromPartial(e)) || [];
     message.resetsTruncated = object.resetsTruncated ?? undefined;
+    message.mayLoseIdentity = object.mayLoseIdentity ?? undefined;
     return message;
   },
 };

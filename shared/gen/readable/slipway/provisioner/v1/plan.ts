@@ -154,7 +154,11 @@ export interface PlanEffects {
   /** The attributes that the profile no longer sets, and that would return to their earlier values. */
   resets: AttributeReset[];
   /** True if the agent has reported only some of the earlier values, so that `resets` may be incomplete. */
-  resetsTruncated?: boolean | undefined;
+  resetsTruncated?:
+    | boolean
+    | undefined;
+  /** True if the update writes another name to /etc/hostname, and the agent is too old to keep the node's identity then. */
+  mayLoseIdentity?: boolean | undefined;
 }
 
 /** An attribute that would return to the value that it had before Slipway set it. */
