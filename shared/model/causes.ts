@@ -483,9 +483,9 @@ export const causes = {
     refines: 'ACTIVATION_FAILED',
   },
   DISCOVERY_DOWN: {
-    meaning: 'discovery was down while the node waited to reconnect',
+    meaning: 'discovery was down during the update',
     remedy:
-      'The content does not count as failed, so retry it. Check that "slipway status" shows discovery as connected',
+      'The content does not count as failed. Make sure that discovery is running again before you retry',
     refines: 'ACTIVATION_FAILED',
     rollout: 'COUNT',
   },

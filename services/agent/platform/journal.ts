@@ -30,6 +30,8 @@ const overrideSchema = z.object({
   earlier: z.union([z.int(), z.enum(['DEFAULT', 'UNKNOWN'])]),
   /** Set if the group's bits in the earlier mode were the mask of an ACL. */
   had_acl: z.literal(true).optional(),
+  /** Set if the last profile did not list the path. */
+  is_dropped: z.literal(true).optional(),
 });
 
 const transactionSchema = z.object({
@@ -111,10 +113,12 @@ const journalSchema = z.object({
         service: z.string(),
         hook: z.enum(['activate', 'deactivate']),
         run_id: z.string(),
+        /** True if the step also runs when the node is connected. */
+        is_required: z.boolean().optional(),
         /** True if an earlier step stops the service, which the machine may need. */
         is_stopped: z.boolean().optional(),
-        /** True if that is the service's second stop. */
-        is_second_stop: z.boolean().optional(),
+        /** True for the stop and the start that follow if a restarted service cuts the node off again. */
+        is_second_trial: z.boolean().optional(),
         /** True if the update only added files, so that the service may not exist without it. */
         may_be_new: z.boolean().optional(),
       }),

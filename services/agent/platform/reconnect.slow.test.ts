@@ -215,6 +215,50 @@ test.each([block, `test -e $APP/fw/conf && ${block}`])(
   },
 );
 
+test.each([
+  [{}, 'web.activate'],
+  [{ rollback: 'true' }, 'web.rollback'],
+])("the machine's service loads its original file if the site returns at once (%j)", async (hooks, last) => {
+  const node = await new Machine().enrol();
+  node.write('web/conf', 'original');
+  const probe = async () => (node.read('web/conf') === 'original' ? undefined : 'connection refused');
+  node.platformOptions = { ...node.platformOptions, probe };
+  await node.update({ web: { ...vpn, ...hooks } });
+  expect(node.takeHooks()).toEqual(['web.activate', last]);
+  expect([await node.failureCause(), await node.rollbackFailed()]).toEqual(['CUT_OFF', false]);
+});
+
+test.each(['fw/conf', 'fw/other'])(
+  'stops a firewall again that loads its rule after the hook has returned, if the machine has %s',
+  async (path) => {
+    const node = await new Machine().enrol();
+    node.write(path, 'original');
+    const load = `(sleep 0.5; ${block}; touch $ROOT/loaded) >/dev/null 2>&1 &`;
+    const fw = {
+      activate: `rm -f $ROOT/loaded; ${load}`,
+      check: 'test -e $ROOT/loaded',
+      deactivate: unblock,
+    };
+    await node.update({ fw }, { reconnectTimeoutMs: 3_000 });
+    expect(node.takeHooks().slice(-3)).toEqual(['fw.deactivate', 'fw.activate', 'fw.deactivate']);
+    expect(node.isBlocked).toBe(false);
+  },
+);
+
+test('keeps a new firewall stopped while it tries the services that the machine had', async () => {
+  const node = await new Machine().enrol();
+  node.write('fw/other', 'original');
+  node.write('vpn/conf', 'original');
+  const probe = async () => (node.isBlocked || existsSync(join(node.root, 'route')) ? 'no route' : undefined);
+  node.platformOptions = { ...node.platformOptions, probe };
+  await node.update({
+    fw: { activate: block, deactivate: unblock },
+    vpn: { activate: 'touch $ROOT/route', deactivate: 'rm $ROOT/route' },
+  });
+  expect(await probe()).toBeUndefined();
+  expect(node.logged).toContain('cannot start a service again after the rollback');
+});
+
 test('waits for the network after a reboot between two undo hooks', async () => {
   const node = await new Machine().enrol();
   mkdirSync(join(node.allowed, 'vpn'), { mode: 0o755 });

@@ -1,6 +1,7 @@
 // Gets a node back to its site if a rollback has left it cut off, by running hooks of the update's new services.
 
 import { existsSync } from 'node:fs';
+import { sleep } from '../../../shared/async/clock.js';
 import type { DeactivationOptions } from './deactivation.js';
 import type { Journal, Transaction } from './journal.js';
 import { probeUntil, type ReconnectOptions } from './reconnect.js';
@@ -14,13 +15,15 @@ export interface UndoOptions extends DeactivationOptions, ReconnectOptions {
 
 /** A tunnel or a link can come up some time after a hook or a reboot. */
 const maxSettlingMs = 20_000;
+/** A firewall can load its rules some time after its hook has returned. */
+const maxStartDelayMs = 10_000;
 
 /**
  * Returns the hooks to try, the least disruptive first.
  *
  * A service whose files were replaced may have run before Slipway knew it, and may carry the node's connection. It first
  * loads its restored files, and is activated again after its deactivation. So is a service that only gained a file in one
- * of the machine's own directories, such as conf.d.
+ * of the machine's own directories, such as conf.d. That one may be new, so it stays stopped while the others are tried.
  */
 export function planUndo(
   services: readonly Service[],
@@ -41,67 +44,86 @@ export function planUndo(
     run_id: transaction.run_id,
   });
   const restart = (service: Service): UndoStep => ({ ...step(service, 'activate'), is_stopped: true });
+  const reload = (service: Service): UndoStep => ({
+    ...step(service, 'activate'),
+    is_required: hasWithdrawnFiles(service, transaction, journal) || undefined,
+  });
   return [
-    ...adopted.map((service) => step(service, 'activate')),
+    ...adopted.map(reload),
     ...added.toReversed().map((service) => step(service, 'deactivate')),
-    ...extended.filter(isStoppable).map((service) => ({ ...restart(service), may_be_new: true })),
     ...adopted
       .filter(isStoppable)
       .reverse()
       .flatMap((service) => [step(service, 'deactivate'), restart(service)]),
+    ...extended.filter(isStoppable).map((service) => ({ ...restart(service), may_be_new: true })),
   ];
 }
 
+/** Returns true if the service has loaded the update's files, and no hook of the rollback makes it load the old ones. */
+function hasWithdrawnFiles(
+  service: Service,
+  { failure_cause: cause }: Transaction,
+  journal: Journal,
+): boolean {
+  const wasDelivered = [...journal.created, ...(journal.replaced ?? [])].some((path) => service.owns(path));
+  return cause === 'CUT_OFF' && !service.hooks.has('rollback') && !wasDelivered;
+}
+
 /**
- * Runs the journal's steps, each at most once, until the node reaches its site. The site may have returned by itself, so
- * each service that the machine may need is then started again. It stays stopped only if it cuts the node off a second time.
+ * Runs the journal's steps until the node reaches its site. The site may have returned by itself, so each service that the
+ * machine may need is then started again. It stays stopped only if it cuts the node off a second time.
  */
 export async function undoWhileCutOff(options: UndoOptions): Promise<void> {
-  const { journal, record, recordRollbackFailure, log } = options;
+  const { journal, record } = options;
   if (journal().undo_steps === undefined) return;
   for (let steps = journal().undo_steps ?? []; steps.length > 0; steps = journal().undo_steps ?? []) {
-    const isConnected = await reachesSite(options);
-    const step = isConnected ? dueRestart(steps) : steps[0];
+    const isConnected = await reachesSite(steps, options);
+    const step = isConnected ? dueWhileConnected(steps) : steps[0];
     if (step === undefined) break;
     const later = steps.filter((each) => each !== step);
-    if (isConnected && step.is_second_stop) {
-      if (!step.may_be_new) await recordRollbackFailure(step.run_id, describeStopped(step));
+    if (isConnected && step.is_second_trial) {
+      await reportFailure(step, describeStopped(step), options);
       record({ undo_steps: later });
       continue;
     }
-    record({ undo_steps: isConnected ? [...secondStop(step), ...later] : later });
+    // The step is removed first, so that it runs at most once, even if it reboots the machine.
+    record({ undo_steps: isConnected && step.is_stopped ? [...secondTrial(step), ...later] : later });
     const failure = await runStep(step, options);
-    if (failure === undefined) continue;
-    // The activate hook of a new service often fails without its files.
-    if (step.may_be_new)
-      log.warn(
-        { event: 'service_not_restarted', why: failure },
-        'cannot start a service again after the rollback',
-      );
-    else await recordRollbackFailure(step.run_id, failure);
+    if (failure !== undefined) await reportFailure(step, failure, options);
   }
   record({ undo_steps: undefined });
 }
 
-/** Returns the first step that starts a service whose deactivate hook has already run. */
-function dueRestart(steps: readonly UndoStep[]): UndoStep | undefined {
+/** Returns the first step that is required, or that starts a service whose deactivate hook has already run. */
+function dueWhileConnected(steps: readonly UndoStep[]): UndoStep | undefined {
   const running = steps.filter(({ hook }) => hook === 'deactivate').map(({ service }) => service);
-  return steps.find((step) => step.is_stopped && !running.includes(step.service));
+  return steps.find((step) => step.is_required || (step.is_stopped && !running.includes(step.service)));
 }
 
 /** Returns the steps that follow if the restart cuts the node off again. */
-function secondStop(restart: UndoStep): UndoStep[] {
+function secondTrial(restart: UndoStep): UndoStep[] {
   return [
-    { service: restart.service, hook: 'deactivate', run_id: restart.run_id },
-    { ...restart, is_second_stop: true },
+    { service: restart.service, hook: 'deactivate', run_id: restart.run_id, is_second_trial: true },
+    { ...restart, is_second_trial: true },
   ];
 }
 
-async function reachesSite(options: UndoOptions): Promise<boolean> {
-  const { journal, probe, clock } = options;
+async function reachesSite([next]: readonly UndoStep[], options: UndoOptions): Promise<boolean> {
+  const { journal, probe, clock, signal } = options;
   const { managed, reconnect_timeout_ms: timeoutMs = 0 } = journal();
+  const followsRestart = next?.is_second_trial && next.hook === 'deactivate';
+  if (followsRestart && timeoutMs > 0) await sleep(clock, Math.min(timeoutMs, maxStartDelayMs), signal);
   const deadline = clock.monotonic() + Math.min(timeoutMs, maxSettlingMs);
   return (await probeUntil(deadline, async () => await probe?.(managed), options)) === undefined;
+}
+
+/** A new service does not have to run after the rollback, and its activate hook often fails without its files. */
+async function reportFailure(step: UndoStep, failure: string, options: UndoOptions): Promise<void> {
+  if (!step.may_be_new) return await options.recordRollbackFailure(step.run_id, failure);
+  options.log.warn(
+    { event: 'service_not_restarted', why: failure },
+    'cannot start a service again after the rollback',
+  );
 }
 
 function describeStopped({ service }: UndoStep): string {
