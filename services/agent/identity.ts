@@ -30,7 +30,7 @@ export function defaultIdentity(
   const host = usableName(names.hostname);
   const name = preferredName(names);
   if (previous !== undefined && hasName(names, previous.identity)) return previous.identity;
-  if (previous?.deliveredNames?.some((each) => hasName(names, each))) return previous.identity;
+  if (previous !== undefined && hasDeliveredName(names, previous)) return previous.identity;
   if (name !== undefined && (host !== undefined || !previous?.wasConfiguredHere)) return name;
 
   const problem = `the host name ${JSON.stringify(names.hostname)} cannot identify this machine`;
@@ -49,4 +49,14 @@ export function defaultIdentity(
   }
   warn(`${problem}; using ${derived}, derived from the machine ID (set identity to choose a name)`);
   return derived;
+}
+
+function hasDeliveredName(names: MachineNames, previous: PreviousNode): boolean {
+  const { identity, wasConfiguredHere, deliveredNames = [] } = previous;
+  // A clone in another domain can share the first label of the node's name.
+  return deliveredNames.some((name) =>
+    identity.startsWith(`${name}.`)
+      ? wasConfiguredHere && usableName(names.hostname) === name
+      : hasName(names, name),
+  );
 }

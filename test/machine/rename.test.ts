@@ -81,9 +81,17 @@ test('a node reboots during the hook that renames it, and renews under its old n
 
 test('the same disk under any other name is a new node', async () => {
   const key = await nodeKey();
+  await apply({
+    files: [{ path: '/etc/hostname', content: 'shop-c3\n' }],
+    services: { name: { paths: ['/etc'] } },
+  });
   await web.run('echo copy.slipway.test >/etc/hostname');
   await reboot();
   await site.waitFor('slipway fleet | grep -q copy.slipway.test');
   expect(await nodeKey()).not.toBe(key);
   expect(await web.succeeds('test -e /etc/slipway/node/tls/key.pem')).toBe(false);
-});
+
+  await apply({ match: { identity: '*.slipway.test' }, services: { name: { paths: ['/etc'] } } }, '--detach');
+  await web.waitFor(`${certificate} -ext subjectAltName | grep -q DNS:copy`);
+  expect(await web.run('cat /etc/hostname')).toBe('copy.slipway.test');
+}, 300_000);

@@ -7,7 +7,7 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
 import { defaultIdentity } from '../identity.js';
 import { deliveredNames, recordingNames } from './delivered-names.js';
-import { readJournal } from './journal.js';
+import { readJournal, writeJournal } from './journal.js';
 import { type MachineNames, namesInHostnameFile } from './machine-names.js';
 
 const identity = 'web1.example.net' as Identity;
@@ -36,7 +36,8 @@ class Machine {
   async identityWith(changes: Partial<MachineNames> = {}) {
     const names = { ...this.names, ...changes };
     const delivered = await deliveredNames(readJournal(this.stateDir), this.#state('INSTALLED'), names);
-    return defaultIdentity(names, { identity, wasConfiguredHere: true, deliveredNames: delivered }, () => {});
+    const wasConfiguredHere = names.machineId === this.names.machineId;
+    return defaultIdentity(names, { identity, wasConfiguredHere, deliveredNames: delivered }, () => {});
   }
 
   #state(status: string) {
@@ -121,6 +122,27 @@ test('accepts the name in a file that an older agent has installed, unless the f
   expect(await machine.identityWith({ hostname: 'shop' })).toBe(identity);
   writeFileSync(path, 'copy');
   expect(await machine.identityWith({ hostname: 'copy' })).toBe('copy');
+});
+
+test("does not give the identity to a clone in another domain after delivering the node's short name", async () => {
+  const machine = new Machine();
+  machine.set({ hostname: identity });
+  await machine.boot(() => machine.set({ staticNames: ['web1'] }));
+  const fqdn = 'web1.example.org';
+  expect(await machine.identityWith({ hostname: 'web1', fqdn })).toBe(identity);
+  expect(await machine.identityWith({ hostname: 'web1', fqdn, machineId: 'b' })).toBe(fqdn);
+  expect(await machine.identityWith({ hostname: fqdn, fqdn })).toBe(fqdn);
+});
+
+test("does not give the identity to a clone that has the name in a guest's file", async () => {
+  const machine = new Machine();
+  const path = join(machine.stateDir, 'guest/etc/hostname');
+  mkdirSync(join(path, '..'), { recursive: true });
+  writeFileSync(path, 'web2');
+  machine.files = [{ path, sha256: hash('sha256', 'web2') }];
+  writeJournal(machine.stateDir, { ...readJournal(machine.stateDir), machine_id: 'a' });
+  await machine.boot(() => {});
+  expect(await machine.identityWith({ hostname: 'web2', machineId: 'b' })).toBe('web2');
 });
 
 test.each([

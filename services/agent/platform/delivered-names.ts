@@ -28,20 +28,12 @@ export async function recordingNames(
   readNames: () => Promise<MachineNames>,
   activate: () => Promise<void>,
 ): Promise<void> {
-  const record = (changes: Partial<Journal>) => {
-    const journal = readJournal(stateDir);
-    const isSame = Object.entries(changes).every(([key, value]) =>
-      isDeepStrictEqual(Reflect.get(journal, key), value),
-    );
-    // The agent must also start and roll back on a full disk. An unfinished comparison is repeated at the next start.
-    if (!isSame) ignoreErrors(() => writeJournal(stateDir, { ...journal, ...changes }));
-  };
   const journal = readJournal(stateDir);
   const before = await readNames();
   const mayRunHooks = awaitingActivation(state) !== undefined || journal.names_before !== undefined;
   const known = await deliveredNames(journal, state, before);
   const snapshot = mayRunHooks ? snapshotOf(before) : undefined;
-  record({ delivered_names: withoutReplaced(known, before), names_before: snapshot });
+  record(stateDir, withoutReplaced(known, before), snapshot);
   if (snapshot === undefined) return await activate();
 
   let isFinished = false;
@@ -50,30 +42,58 @@ export async function recordingNames(
     isFinished = true;
   } finally {
     const after = await readNames();
-    record({
-      delivered_names: withoutReplaced([...known, ...changedNames(snapshot, after)], after),
-      // A hook outlives an agent that is stopping, and may still rename the machine.
-      names_before: isFinished ? undefined : snapshotOf(after),
-    });
+    const delivered = withoutReplaced([...known, ...changedNames(snapshot, after)], after);
+    // A hook outlives an agent that is stopping, and may still rename the machine.
+    record(stateDir, delivered, isFinished ? undefined : snapshotOf(after));
   }
+}
+
+function record(stateDir: string, delivered: string[] | undefined, snapshot: Snapshot | undefined): void {
+  const journal = readJournal(stateDir);
+  if (isDeepStrictEqual([journal.delivered_names, journal.names_before], [delivered, snapshot])) return;
+  // The agent must also start and roll back on a full disk. An unfinished comparison is repeated at the next start.
+  ignoreErrors(() =>
+    writeJournal(stateDir, { ...journal, delivered_names: delivered, names_before: snapshot }),
+  );
 }
 
 /** Returns the names that Slipway has delivered, including those from an activation that was interrupted on this machine. */
 export async function deliveredNames(
-  { delivered_names: recorded = [], names_before: before }: Journal,
+  { delivered_names: recorded = [], names_before: before, machine_id: machineId }: Journal,
   state: NodeState | undefined,
   names: MachineNames,
 ): Promise<string[]> {
   const interrupted = before?.machine === snapshotOf(names).machine ? changedNames(before, names) : [];
-  return [...recorded, ...interrupted, ...(await namesInDeliveredFiles(state))];
+  const [ownFile] = resolvableDirectories([hostnameFile]);
+  const own = await namesInDeliveredFiles(state, (path) => path === ownFile);
+  // Another etc/hostname is either the host's, mounted into the agent's container, or a guest's.
+  const mounted = await namesInDeliveredFiles(state, (path) => path.endsWith(hostnameFile));
+  const isSameMachine = machineId === undefined || machineId === names.machineId;
+  const inUse = mounted.filter((name) => isSameMachine && hasName(names, name));
+  return [...recorded, ...interrupted, ...own, ...inUse];
 }
 
-/** Also covers a file that an older agent has installed, and a host's /etc that is mounted into the agent's container. */
-async function namesInDeliveredFiles(state: NodeState | undefined): Promise<string[]> {
-  const [target] = resolvableDirectories([hostnameFile]);
+/** Returns the journal for a new node. Its /etc/hostname counts as its own, because the original names the former node. */
+export function withoutFormerNames(journal: Journal): Journal {
+  const [ownFile] = resolvableDirectories([hostnameFile]);
+  return {
+    ...journal,
+    created: journal.created.filter((path) => path !== ownFile),
+    replaced: journal.replaced?.filter((path) => path !== ownFile),
+    originals: journal.originals?.filter(({ path }) => path !== ownFile),
+    delivered_names: undefined,
+    names_before: undefined,
+  };
+}
+
+/** Also covers a file that an older agent has installed. */
+async function namesInDeliveredFiles(
+  state: NodeState | undefined,
+  isSelected: (path: string) => boolean,
+): Promise<string[]> {
   const files = [state?.configuration, state?.pending].flatMap((each) => each?.files ?? []);
   const names: string[] = [];
-  for (const { path, sha256 } of files.filter(({ path }) => path === target || path.endsWith(hostnameFile))) {
+  for (const { path, sha256 } of files.filter(({ path }) => isSelected(path))) {
     const text = (await readCredentialFile(path)) ?? '';
     if (hash('sha256', text) === sha256) names.push(...namesInHostnameFile(text));
   }

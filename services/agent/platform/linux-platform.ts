@@ -39,7 +39,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { Activation } from './activation.js';
 import { withInstalled } from './delivered-credentials.js';
-import { recordingNames } from './delivered-names.js';
+import { recordingNames, withoutFormerNames } from './delivered-names.js';
 import type { FactsSettings } from './facts.js';
 import { FactsWatch } from './facts-watch.js';
 import { describeFailure } from './failure-text.js';
@@ -345,12 +345,7 @@ export class LinuxPlatform implements Platform {
       `returning to provisioning mode: ${reason}`,
     );
     const journal = withInstalled(readJournal(config.state_dir), configuration?.files ?? []);
-    writeJournal(config.state_dir, {
-      ...journal,
-      renamed: true,
-      delivered_names: undefined,
-      names_before: undefined,
-    });
+    writeJournal(config.state_dir, { ...withoutFormerNames(journal), renamed: true });
     const fresh = { ...initialState(identity), release };
     await store.replaceKeys(
       [],
