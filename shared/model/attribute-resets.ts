@@ -11,8 +11,8 @@ export type AttributeName = (typeof attributeNames)[number];
 const earlierAttributeSchema = z.object({
   path: z.string().regex(/^\/\P{Cc}*$/u),
   attribute: z.enum(attributeNames),
-  value: z.int(),
-  isDefault: z.boolean(),
+  value: z.int().optional(),
+  protectsData: z.boolean(),
 });
 
 export type EarlierAttribute = z.output<typeof earlierAttributeSchema>;
@@ -47,13 +47,13 @@ export type SetAttributes = ReadonlyMap<string, readonly AttributeName[]>;
 /** Returns a test for whether a profile's configuration resets an attribute that Slipway has set before. */
 export function resetRule(configured: SetAttributes): (earlier: Omit<EarlierAttribute, 'value'>) => boolean {
   const parents = new Set([...configured.keys()].flatMap(parentsOf));
-  return ({ path, attribute, isDefault }) => {
+  return ({ path, attribute, protectsData }) => {
     const attributes = configured.get(path);
     if (attributes !== undefined) return !attributes.includes(attribute);
     // A dropped file that stays in place still has Slipway's content, which its attributes may protect.
     if (!path.endsWith('/')) return false;
-    // An unused directory that Slipway created has no earlier state, and the default would expose the data in it.
-    return !isDefault || parents.has(path);
+    // Resetting a directory that the profile no longer uses would expose the data that stays in it.
+    return !protectsData || parents.has(path);
   };
 }
 

@@ -1,7 +1,11 @@
 // Groups the nodes of a plan that have the same changes or the same message.
 
 import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import {
+  type AttributeReset,
+  type NodePlan,
+  PlanResult,
+} from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { examples } from '../describe/attention.js';
 import { editedPaths } from '../describe/installation.js';
@@ -108,20 +112,31 @@ export function pathChanges({
   const marked = (change: PathChange, paths: readonly string[] = []) =>
     paths.map((path) => [change, printable(path)] as const);
   const credentials = removed.filter((path) => /^\(.*\)$/.test(path));
+  const resets = resetsByPath(effects?.resets ?? []);
   return [
     ...marked('added', added),
     ...marked('changed', changed),
     // An older provisioner sends no effects.
     ...marked('removed', effects ? [...new Set([...credentials, ...effects.deleted])] : removed),
     ...marked('restored', effects?.restored),
-    ...marked('left in place', effects?.leftInPlace),
+    ...marked(
+      'left in place',
+      effects?.leftInPlace.filter((path) => !resets.has(path)),
+    ),
     ...marked(
       'reset',
-      effects?.resets.map(({ path, attribute, value }) => `${path} (${attribute} returns to ${value})`),
+      [...resets].map(([path, changes]) => `${path} (${changes.join(', ')})`),
     ),
     ...marked('dropped', effects?.undetermined),
     ...marked('refused', refusedPaths),
   ];
+}
+
+function resetsByPath(resets: readonly AttributeReset[]): Map<string, string[]> {
+  const byPath = new Map<string, string[]>();
+  for (const { path, attribute, value } of resets)
+    byPath.set(path, [...(byPath.get(path) ?? []), `${attribute} returns to ${value || 'the default'}`]);
+  return byPath;
 }
 
 /** Returns true if the node passes from a profile to the helper, and the plan lacks the helper's reply. */

@@ -249,9 +249,7 @@ export class Activation {
       this.#progress.begin();
       let transaction =
         this.#journal.transaction ??
-        this.#save(
-          planTransaction(configuration, targets, isRenewal, restorable, this.#journal.overrides ?? []),
-        );
+        this.#save(planTransaction(configuration, targets, isRenewal, restorable, this.#journal));
       if (transaction.phase === 'PREPARING') {
         prepareFiles(transaction, configuration, {
           stateDir: this.#stateDir,

@@ -55,7 +55,7 @@ export function planTransaction(
   targets: Targets,
   keepsOthers: boolean,
   originals: readonly Original[],
-  currentOverrides: readonly Override[],
+  journal: Journal,
 ): Transaction {
   const { runId, files, directories = [] } = configuration;
   for (const { path } of [...files, ...directories]) {
@@ -82,7 +82,7 @@ export function planTransaction(
     .map((path) => ({ path, action: 'REMOVE' }) as const);
   const needed = [...writes.map(({ path }) => dirname(path)), ...directories.map(({ path }) => path)];
   const replacingFiles = displaced.filter((path) => lstatSync(path).isFile());
-  const { overrides, resets: allResets } = planOverrides(configuration, currentOverrides, targets);
+  const { overrides, resets: allResets } = planOverrides(configuration, journal, targets);
   const resets = allResets.filter(({ path }) => !displaced.some((obstacle) => isWithin(path, obstacle)));
   const adjusted = new Set([...directories.map(({ path }) => path), ...directoriesOf(resets)]);
   return {

@@ -210,6 +210,37 @@ test('does not expose a dropped file or a dropped new directory that stays in pl
   expect([node.mode('data'), node.mode('conf')]).toEqual([0o755, 0o644]);
 });
 
+test("does not expose a file that stays in place in one of the machine's directories", async () => {
+  const node = new Machine().own('web/', 0o755).own('web/conf', 0o644);
+  await node.apply({ 'web/': { mode: 0o700 }, 'web/conf': {} }, { keepOriginals: undefined });
+  await node.apply({});
+  expect(node.mode('web')).toBe(0o700);
+  await node.apply({ 'web/conf': {} });
+  expect(node.mode('web')).toBe(0o755);
+});
+
+test('keeps the modes that dropped paths have been given since', async () => {
+  const node = new Machine().own('conf', 0o644);
+  await node.apply({ 'data/': { mode: 0o750 }, conf: { mode: 0o600 } }, { keepOriginals: undefined });
+  await node.apply({});
+  chmodSync(join(node.allowed, 'data'), 0o700);
+  chmodSync(join(node.allowed, 'conf'), 0o640);
+  await node.apply({ 'data/file': {}, conf: {} });
+  expect([node.mode('data'), node.mode('conf')]).toEqual([0o700, 0o640]);
+});
+
+test.runIf(isRoot)('reports no value for a group that depends on the next profile', async () => {
+  const node = new Machine();
+  await node.apply({ 'dir/': { mode: 0o2750, group: '1001' }, 'dir/conf': { group: '1001' } });
+  const { installation } = await node.agent.getInventory(boundCall(node.newCall(), 'update'));
+  const path = join(node.allowed, 'dir/conf');
+  expect(installation?.earlierAttributes?.items).toContainEqual({
+    path,
+    attribute: 'group',
+    protectsData: false,
+  });
+});
+
 test('resets a new directory that a rollback could not remove', async () => {
   const node = new Machine();
   node.hooks = { check: 'touch $APP/data/log; false', timeout: 900 };

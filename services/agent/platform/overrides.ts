@@ -31,15 +31,17 @@ export function unknownOverrides(installed: CommittedConfiguration): Override[] 
 /** Returns the overrides that the configuration ends, and those that apply afterwards. Call it before any file changes. */
 export function planOverrides(
   configuration: CommittedConfiguration,
-  current: readonly Override[],
+  journal: Journal,
   targets: Targets,
 ): { overrides: Override[]; resets: Override[] } {
-  const overrides = new Map(current.map((each) => [keyOf(each), each]));
-  const ended = configuration.resetAttributes ? endedBy(configuration, current, targets) : [];
+  const overrides = new Map(currentOverrides(journal).map((each) => [keyOf(each), each]));
+  const ended = configuration.resetAttributes ? endedBy(configuration, journal, targets) : [];
   for (const each of ended) overrides.delete(keyOf(each));
+  if (configuration.resetAttributes)
+    for (const [key, each] of overrides) overrides.set(key, { ...each, is_dropped: true });
   for (const each of assignmentsOf(configuration)) {
     const earlier = overrides.get(keyOf(each)) ?? readEarlier(each, targets);
-    overrides.set(keyOf(each), { ...earlier, ...each });
+    overrides.set(keyOf(each), { ...earlier, ...each, is_dropped: undefined });
   }
   return { overrides: [...overrides.values()], resets: ended.filter(canReset) };
 }
@@ -77,27 +79,49 @@ export function resetValues(resets: readonly Override[], path: string): Attribut
 }
 
 /** Lists for plans the attributes that a reset would change. */
-export function earlierAttributesOf({ overrides = [] }: Journal, targets: Targets): EarlierAttribute[] {
+export function earlierAttributesOf(journal: Journal, targets: Targets): EarlierAttribute[] {
+  const overrides = currentOverrides(journal);
+  const overridden = new Set(overrides.map(({ path }) => path));
   return overrides.filter(canReset).flatMap((override) => {
-    const { path, attribute, earlier } = override;
-    const stats = statsOf(path);
-    if (stats === undefined) return [];
-    const value = earlierValue(override);
-    const current = attribute === 'mode' ? stats.mode & 0o7777 : stats[fields[attribute]];
+    const { path, attribute } = override;
+    const current = currentValue(override);
+    if (current === undefined) return [];
+    const isUncertain = isInherited(override) && overridden.has(`${dirname(path)}/`);
+    const value = isUncertain ? undefined : earlierValue(override);
     if (value === current || !isAdjustable(path, targets)) return [];
-    return { path, attribute, value, isDefault: earlier === 'DEFAULT' };
+    return { path, attribute, value, protectsData: protectsData(override, journal) };
   });
 }
 
-function endedBy(
-  configuration: CommittedConfiguration,
-  current: readonly Override[],
-  targets: Targets,
-): Override[] {
+/** Leaves out the attributes of dropped paths that have been changed since, because these are the machine's own again. */
+function currentOverrides({ overrides = [] }: Journal): Override[] {
+  return overrides.filter((each) => !each.is_dropped || currentValue(each) === each.value);
+}
+
+function endedBy(configuration: CommittedConfiguration, journal: Journal, targets: Targets): Override[] {
   const isReset = resetRule(new Map(entriesOf(configuration).map((each) => [each.path, namesSetBy(each)])));
-  return current
-    .filter((each) => isReset({ ...each, isDefault: each.earlier === 'DEFAULT' }))
+  return currentOverrides(journal)
+    .filter((each) => isReset({ ...each, protectsData: protectsData(each, journal) }))
     .filter(({ path }) => isAdjustable(path, targets));
+}
+
+/** Returns true for a directory that was created with the attribute, or in which a dropped file would stay in place. */
+function protectsData({ path, earlier }: Override, { replaced = [], originals = [] }: Journal): boolean {
+  if (!path.endsWith('/')) return false;
+  const staysInPlace = (file: string) => !originals.some((each) => each.path === file);
+  return earlier === 'DEFAULT' || replaced.some((file) => file.startsWith(path) && staysInPlace(file));
+}
+
+/** Returns true if the attribute would now return to a default that comes from a setgid parent. */
+function isInherited({ path, attribute, earlier }: Override): boolean {
+  const isInheritable = attribute === 'group' || (attribute === 'mode' && path.endsWith('/'));
+  return earlier === 'DEFAULT' && isInheritable && (lstatSync(dirname(path)).mode & setgid) !== 0;
+}
+
+function currentValue({ path, attribute }: Assignment): number | undefined {
+  const stats = statsOf(path);
+  if (stats === undefined) return undefined;
+  return attribute === 'mode' ? stats.mode & 0o7777 : stats[fields[attribute]];
 }
 
 /** A dropped directory that the agent can no longer change must not fail every update. */

@@ -91,7 +91,9 @@ test.runIf(process.geteuid?.() === 0)(
     await site.confirmed();
     const before = attributes();
 
-    const change = await edit({ mode: '0600' }, { group: '1001' }, [{ path: `${app}/etc`, owner: '1002' }]);
+    const change = await edit({ mode: '0600', owner: '1002' }, { group: '1001' }, [
+      { path: `${app}/etc`, owner: '1002' },
+    ]);
     expect(change.stdout).not.toContain('reset');
     expect(await site.operator('update', identity)).toMatchObject({ code: 0 });
     expect(attributes()).toContainEqual(['key.pem', '100640', '0:1001']);
@@ -101,7 +103,7 @@ test.runIf(process.geteuid?.() === 0)(
       '/ca.pem (group returns to 0)',
       '/cert.pem (group returns to 0)',
       '/etc/ (owner returns to 0)',
-      '/etc/conf (mode returns to 0644)',
+      '/etc/conf (mode returns to 0644, owner returns to 0)',
       '/key.pem (group returns to 0)',
     ]);
     expect(await site.operator('update', identity)).toMatchObject({ code: 0 });

@@ -184,10 +184,10 @@ test.each<[string, string, boolean, object, string[]]>([
     ['/etc/db/ mode 0644', '/etc/db/ owner 7'],
   ],
   ['a directory that a file replaces', '/etc/db/', false, files('/etc/db'), []],
-])("lists the resets of %s, but not for a helper's reply", async (_, path, isDefault, after, expected) => {
+])("lists the resets of %s, but not for a helper's reply", async (_, path, protectsData, after, expected) => {
   const items = [
-    { path, attribute: 'owner' as const, value: 7, isDefault },
-    { path, attribute: 'mode' as const, value: 0o644, isDefault },
+    { path, attribute: 'owner' as const, value: 7, protectsData },
+    { path, attribute: 'mode' as const, value: 0o644, protectsData },
   ];
   const update = await planned({}, after, { earlierAttributes: { items, truncated: true } });
   const effects = effectsOf({

@@ -136,7 +136,7 @@ export function effectsOf(update: PlannedUpdate): Effects {
     resets: resets.map(({ path, attribute, value }) => ({
       path: (after.get(path) ?? before.get(path))?.path ?? path,
       attribute,
-      value: attribute === 'mode' ? value.toString(8).padStart(4, '0') : String(value),
+      value: formatValue(attribute, value),
     })),
     resetsTruncated: update.profileReply && installation?.earlierAttributes?.truncated ? true : undefined,
     services,
@@ -169,6 +169,11 @@ function resetsOf(update: PlannedUpdate, after: ReadonlyMap<string, Entry>): Ear
     .filter(resetRule(configured))
     .filter(({ path }) => !path.endsWith('/') || fateOf(path, after, update) !== 'deleted')
     .sort((a, b) => (order(a) < order(b) ? -1 : 1));
+}
+
+function formatValue(attribute: AttributeName, value: number | undefined): string {
+  if (value === undefined) return '';
+  return attribute === 'mode' ? value.toString(8).padStart(4, '0') : String(value);
 }
 
 /** Returns true if the update writes a name other than the node's, with or without its domain, to /etc/hostname. */

@@ -106,13 +106,15 @@ export interface EarlierAttribute {
   path: string;
   /** "mode", "owner" or "group". */
   attribute: string;
-  /** Permission bits, a user ID or a group ID. */
-  value: number;
+  /** Permission bits, a user ID or a group ID. Not set for a default that depends on the next attributes of the parent. */
+  value?:
+    | number
+    | undefined;
   /**
-   * True if the agent created the path with the attribute, so that the value is its default. Such a directory is reset
-   * only if the configuration lists it or a path below it.
+   * True for a directory that is reset only if the configuration lists it or a path below it: the agent created it with
+   * the attribute, or it holds a delivered file that the agent cannot restore.
    */
-  isDefault: boolean;
+  protectsData: boolean;
 }
 
 /** A dropped service that may still be running. */
@@ -461,7 +463,7 @@ export const EarlierAttributes: MessageFns<EarlierAttributes> = {
 };
 
 function createBaseEarlierAttribute(): EarlierAttribute {
-  return { path: "", attribute: "", value: 0, isDefault: false };
+  return { path: "", attribute: "", value: undefined, protectsData: false };
 }
 
 export const EarlierAttribute: MessageFns<EarlierAttribute> = {
@@ -472,11 +474,11 @@ export const EarlierAttribute: MessageFns<EarlierAttribute> = {
     if (message.attribute !== undefined && message.attribute !== "") {
       writer.uint32(18).string(message.attribute);
     }
-    if (message.value !== undefined && message.value !== 0) {
+    if (message.value !== undefined) {
       writer.uint32(24).uint32(message.value);
     }
-    if (message.isDefault !== undefined && message.isDefault !== false) {
-      writer.uint32(32).bool(message.isDefault);
+    if (message.protectsData !== undefined && message.protectsData !== false) {
+      writer.uint32(32).bool(message.protectsData);
     }
     return writer;
   },
@@ -523,7 +525,7 @@ export const EarlierAttribute: MessageFns<EarlierAttribute> = {
               break;
             }
 
-            message.isDefault = reader.bool();
+            message.protectsData = reader.bool();
             continue;
           }
         }
@@ -545,8 +547,8 @@ export const EarlierAttribute: MessageFns<EarlierAttribute> = {
     const message = createBaseEarlierAttribute();
     message.path = object.path ?? "";
     message.attribute = object.attribute ?? "";
-    message.value = object.value ?? 0;
-    message.isDefault = object.isDefault ?? false;
+    message.value = object.value ?? undefined;
+    message.protectsData = object.protectsData ?? false;
     return message;
   },
 };

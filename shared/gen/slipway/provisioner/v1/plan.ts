@@ -184,7 +184,7 @@ export interface AttributeReset {
   path: string;
   /** "mode", "owner" or "group". */
   attribute: string;
-  /** Four octal digits for a mode, and otherwise a decimal ID. */
+  /** Four octal digits for a mode, and otherwise a decimal ID. Empty for the default of a new path, if that is not known yet. */
   value: string;
 }
 
