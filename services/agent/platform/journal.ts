@@ -117,8 +117,8 @@ const journalSchema = z.object({
         is_required: z.boolean().optional(),
         /** True if an earlier step stops the service, which the machine may need. */
         is_stopped: z.boolean().optional(),
-        /** True for the stop and the start that follow if a restarted service cuts the node off again. */
-        is_second_trial: z.boolean().optional(),
+        /** True if the service has been stopped again, because its restart cut the node off. */
+        follows_second_stop: z.boolean().optional(),
         /** True if the update only added files, so that the service may not exist without it. */
         may_be_new: z.boolean().optional(),
       }),

@@ -235,7 +235,7 @@ test.each(['fw/conf', 'fw/other'])(
     node.write(path, 'original');
     const load = `(sleep 0.5; ${block}; touch $ROOT/loaded) >/dev/null 2>&1 &`;
     const fw = {
-      activate: `rm -f $ROOT/loaded; ${load}`,
+      activate: `${unblock} $ROOT/loaded; ${load}`,
       check: 'test -e $ROOT/loaded',
       deactivate: unblock,
     };
@@ -244,6 +244,20 @@ test.each(['fw/conf', 'fw/other'])(
     expect(node.isBlocked).toBe(false);
   },
 );
+
+test("stops the machine's firewall while a tunnel that gained a file is running", async () => {
+  const node = await new Machine().enrol();
+  node.write('fw/conf', 'original');
+  node.write('vpn/other', 'original');
+  const probe = async () => (node.isBlocked || existsSync(join(node.root, 'down')) ? 'no route' : undefined);
+  node.platformOptions = { ...node.platformOptions, probe };
+  await node.update({
+    fw: { activate: block, deactivate: unblock },
+    vpn: { activate: 'rm -f $ROOT/down', deactivate: 'touch $ROOT/down' },
+  });
+  expect(await probe()).toBeUndefined();
+  expect(await node.failure()).toContain('services.fw stays stopped');
+});
 
 test('keeps a new firewall stopped while it tries the services that the machine had', async () => {
   const node = await new Machine().enrol();

@@ -23,7 +23,8 @@ const maxStartDelayMs = 10_000;
  *
  * A service whose files were replaced may have run before Slipway knew it, and may carry the node's connection. It first
  * loads its restored files, and is activated again after its deactivation. So is a service that only gained a file in one
- * of the machine's own directories, such as conf.d. That one may be new, so it stays stopped while the others are tried.
+ * of the machine's own directories, such as conf.d. That one may be a new firewall or an old tunnel, so the
+ * others are tried both without and with it.
  */
 export function planUndo(
   services: readonly Service[],
@@ -48,14 +49,17 @@ export function planUndo(
     ...step(service, 'activate'),
     is_required: hasWithdrawnFiles(service, transaction, journal) || undefined,
   });
+  const trials = adopted
+    .filter(isStoppable)
+    .reverse()
+    .flatMap((service) => [step(service, 'deactivate'), restart(service)]);
+  const restarts = extended.filter(isStoppable).map((service) => ({ ...restart(service), may_be_new: true }));
   return [
     ...adopted.map(reload),
     ...added.toReversed().map((service) => step(service, 'deactivate')),
-    ...adopted
-      .filter(isStoppable)
-      .reverse()
-      .flatMap((service) => [step(service, 'deactivate'), restart(service)]),
-    ...extended.filter(isStoppable).map((service) => ({ ...restart(service), may_be_new: true })),
+    ...trials,
+    ...restarts,
+    ...(restarts.length > 0 ? trials.map((each) => ({ ...each })) : []),
   ];
 }
 
@@ -76,12 +80,14 @@ function hasWithdrawnFiles(
 export async function undoWhileCutOff(options: UndoOptions): Promise<void> {
   const { journal, record } = options;
   if (journal().undo_steps === undefined) return;
+  let followsStart = false;
   for (let steps = journal().undo_steps ?? []; steps.length > 0; steps = journal().undo_steps ?? []) {
-    const isConnected = await reachesSite(steps, options);
+    const isConnected = await reachesSite(options, followsStart);
+    followsStart = false;
     const step = isConnected ? dueWhileConnected(steps) : steps[0];
     if (step === undefined) break;
     const later = steps.filter((each) => each !== step);
-    if (isConnected && step.is_second_trial) {
+    if (isConnected && step.follows_second_stop) {
       await reportFailure(step, describeStopped(step), options);
       record({ undo_steps: later });
       continue;
@@ -90,31 +96,35 @@ export async function undoWhileCutOff(options: UndoOptions): Promise<void> {
     record({ undo_steps: isConnected && step.is_stopped ? [...secondTrial(step), ...later] : later });
     const failure = await runStep(step, options);
     if (failure !== undefined) await reportFailure(step, failure, options);
+    followsStart = step.hook === 'activate';
   }
   record({ undo_steps: undefined });
 }
 
 /** Returns the first step that is required, or that starts a service whose deactivate hook has already run. */
 function dueWhileConnected(steps: readonly UndoStep[]): UndoStep | undefined {
-  const running = steps.filter(({ hook }) => hook === 'deactivate').map(({ service }) => service);
-  return steps.find((step) => step.is_required || (step.is_stopped && !running.includes(step.service)));
+  const isFirstOfService = (step: UndoStep) => steps.find(({ service }) => service === step.service) === step;
+  return steps.find((step) => step.is_required || (step.is_stopped && isFirstOfService(step)));
 }
 
 /** Returns the steps that follow if the restart cuts the node off again. */
 function secondTrial(restart: UndoStep): UndoStep[] {
   return [
-    { service: restart.service, hook: 'deactivate', run_id: restart.run_id, is_second_trial: true },
-    { ...restart, is_second_trial: true },
+    { service: restart.service, hook: 'deactivate', run_id: restart.run_id },
+    { ...restart, follows_second_stop: true },
   ];
 }
 
-async function reachesSite([next]: readonly UndoStep[], options: UndoOptions): Promise<boolean> {
+/** @param followsStart true if a service has just been started, so that a connection may not last */
+async function reachesSite(options: UndoOptions, followsStart: boolean): Promise<boolean> {
   const { journal, probe, clock, signal } = options;
   const { managed, reconnect_timeout_ms: timeoutMs = 0 } = journal();
-  const followsRestart = next?.is_second_trial && next.hook === 'deactivate';
-  if (followsRestart && timeoutMs > 0) await sleep(clock, Math.min(timeoutMs, maxStartDelayMs), signal);
   const deadline = clock.monotonic() + Math.min(timeoutMs, maxSettlingMs);
-  return (await probeUntil(deadline, async () => await probe?.(managed), options)) === undefined;
+  const failure = await probeUntil(deadline, async () => await probe?.(managed), options);
+  if (failure !== undefined) return false;
+  if (!followsStart || timeoutMs === 0) return true;
+  await sleep(clock, Math.min(timeoutMs, maxStartDelayMs), signal);
+  return await reachesSite(options, false);
 }
 
 /** A new service does not have to run after the rollback, and its activate hook often fails without its files. */
