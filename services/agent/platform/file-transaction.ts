@@ -54,7 +54,7 @@ export function planTransaction(
   configuration: CommittedConfiguration,
   targets: Targets,
   keepsOthers: boolean,
-  originals: readonly Original[],
+  originals: Original[],
   journal: Journal,
 ): Transaction {
   const { runId, files, directories = [] } = configuration;
@@ -82,7 +82,7 @@ export function planTransaction(
     .map((path) => ({ path, action: 'REMOVE' }) as const);
   const needed = [...writes.map(({ path }) => dirname(path)), ...directories.map(({ path }) => path)];
   const replacingFiles = displaced.filter((path) => lstatSync(path).isFile());
-  const { overrides, resets: allResets } = planOverrides(configuration, journal, targets);
+  const { overrides, resets: allResets } = planOverrides(configuration, { ...journal, originals }, targets);
   const resets = allResets.filter(({ path }) => !displaced.some((obstacle) => isWithin(path, obstacle)));
   const adjusted = new Set([...directories.map(({ path }) => path), ...directoriesOf(resets)]);
   return {

@@ -217,9 +217,9 @@ export class LinuxPlatform implements Platform {
     return ignoreErrors(() => {
       const journal = readJournal(config.state_dir);
       const policy = new WritePolicy(withServicePaths(config, this.#managed));
-      return boundEarlierAttributes(
-        earlierAttributesOf(journal, new Targets(policy, journal, directories, true)),
-      );
+      const targets = new Targets(policy, journal, directories, true);
+      const originals = restorableOriginals(journal, config.state_dir, targets);
+      return boundEarlierAttributes(earlierAttributesOf({ ...journal, originals }, targets));
     });
   }
 

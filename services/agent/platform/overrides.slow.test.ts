@@ -210,14 +210,18 @@ test('does not expose a dropped file or a dropped new directory that stays in pl
   expect([node.mode('data'), node.mode('conf')]).toEqual([0o755, 0o644]);
 });
 
-test("does not expose a file that stays in place in one of the machine's directories", async () => {
-  const node = new Machine().own('web/', 0o755).own('web/conf', 0o644);
-  await node.apply({ 'web/': { mode: 0o700 }, 'web/conf': {} }, { keepOriginals: undefined });
-  await node.apply({});
-  expect(node.mode('web')).toBe(0o700);
-  await node.apply({ 'web/conf': {} });
-  expect(node.mode('web')).toBe(0o755);
-});
+test.each([undefined, true] as const)(
+  "does not expose a file without an original in the machine's directory (%s)",
+  async (keepOriginals) => {
+    const node = new Machine().own('web/', 0o755).own('web/conf', 0o644);
+    await node.apply({ 'web/': { mode: 0o700 }, 'web/conf': {} }, { keepOriginals });
+    rmSync(join(node.stateDir, 'state/originals'), { recursive: true, force: true });
+    await node.apply({});
+    expect(node.mode('web')).toBe(0o700);
+    await node.apply({ 'web/conf': {} });
+    expect(node.mode('web')).toBe(0o755);
+  },
+);
 
 test('keeps the modes that dropped paths have been given since', async () => {
   const node = new Machine().own('conf', 0o644);

@@ -140,6 +140,7 @@ test.each([
   ['shop\n', 'an older', true],
   ['# n1\r\nshop\r\n', 'an older', true],
   ['\ufeffN1\r\n', 'an older', undefined],
+  ['n1.example.net', 'an older', undefined],
   ['shop\n', 'a current', undefined],
 ])(
   'notes whether a new /etc/hostname with %j makes %s agent a new node',

@@ -184,7 +184,8 @@ function renamesMachine(update: PlannedUpdate, written: readonly string[]): bool
   const file = update.files?.find(({ path }) => locate(path) === target);
   const name = /^\s*([^\s#]+)/m.exec(file?.content.toString() ?? '')?.[1]?.toLowerCase();
   const { identity } = update.input;
-  return name !== undefined && name !== identity && name !== identity.split('.')[0];
+  if (name === undefined || name === identity) return false;
+  return name !== identity.split('.')[0] && identity !== name.split('.')[0];
 }
 
 /** A service that the node has run before is undone by activating it with its old files. */
