@@ -23,6 +23,7 @@ export const missingFacts: Exceptions = {};
 /** The optional members of Platform. */
 export const missingPlatformMembers: Exceptions = {
   driftedPaths: 'A simulated release never falls back to the previous one',
+  earlierAttributes: 'A mock node writes each file anew, so it has no attribute to reset',
   unstoppedServices: 'No hook runs, so none can fail to stop a dropped service',
 };
 
