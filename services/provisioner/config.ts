@@ -132,6 +132,10 @@ const fields = {
   expiry_files: listOf(path()).max(100, 'expected at most 100 files').default([]),
   /** Whether each name is bound to its node's key. YAML 1.1 tools write `off` as false. */
   node_keys: z.preprocess((value) => (value === false ? 'off' : value), enumOf(nodeKeysModes)).default('off'),
+  /** `closed`: an empty store enrols no machine until `slipway identity open`, because it may replace a lost one. */
+  empty_store: enumOf(['open', 'closed']).default('open'),
+  /** How soon a backup must follow a new binding or revision, or it is a problem; 0s turns this off. */
+  backup_within: duration({ max: '365d' }).prefault('0s'),
   attestation: z
     .object({
       /** The CSV file that lists the TPM of each name. Reloaded when it changes. */
@@ -246,6 +250,11 @@ export const provisionerSchema = z.object(fields).check(
   ),
   rule<Readonly<{ node_keys: NodeKeysMode; join: readonly unknown[] }>>(['join', 'node_keys'], (config) =>
     config.join.length > 0 && config.node_keys === 'off'
+      ? 'needs node keys; set node_keys to optional or required'
+      : undefined,
+  ),
+  rule<Readonly<{ node_keys: NodeKeysMode; empty_store: string }>>(['empty_store', 'node_keys'], (config) =>
+    config.empty_store === 'closed' && config.node_keys === 'off'
       ? 'needs node keys; set node_keys to optional or required'
       : undefined,
   ),

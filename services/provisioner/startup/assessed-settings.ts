@@ -57,10 +57,12 @@ export const settingEffects: Effects<ProvisionerConfig> = {
   reconnect_timeout: 'NONE',
 
   backoff_max: 'NONE',
+  backup_within: 'NONE',
   ca_statements: 'NONE',
   cluster: 'NONE',
   confirm_timeout: 'NONE',
   data_dir: 'NONE',
+  empty_store: 'NONE',
   events: 'NONE',
   expiry_files: 'NONE',
   helper_breaker: 'NONE',
