@@ -48,7 +48,7 @@ export function defineContext(command: Command, terminal: Terminal): void {
   command
     .command('import <FILE>')
     .description('Save a file from "slipway operator add" as a context ("-" for standard input)')
-    .option('--name <NAME>', "the context's name (default: the operator's)")
+    .option('--name <NAME>', "the context's name (default: the operator's, or else OPERATOR-SITE)")
     .option('--force', 'replace a context that has another address or holder')
     .action(async (file: string, options: { name?: string; force?: true }) => {
       // The certificate code would slow down the other commands.

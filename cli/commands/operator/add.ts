@@ -43,7 +43,7 @@ import {
   personRoles,
 } from '../../site/operators.js';
 import { connectionsTo, siteRevocations } from '../../site/revocations.js';
-import { readReportAddress } from '../../site/settings.js';
+import { readReportAddress, readSettings } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
 import { checkPemDirectory, connectionLines, pemFiles, pemPaths } from './pem-files.js';
 
@@ -101,6 +101,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
   const access: AccessFile = {
     format: 1,
     name,
+    site: readSettings(site.directory, 'provisioner').get('site'),
     ...addresses,
     ca: certificatesIn(site.caFile).join(''),
     cert,

@@ -68,6 +68,18 @@ it('writes a private file with public addresses, which can be imported again aft
   }
 });
 
+it("imports one person's files for two named sites as two contexts, and renews each", async () => {
+  const { file, run, add } = await newSite();
+  await add();
+  const access = JSON.parse(readFileSync(file, 'utf8'));
+  const names: string[] = [];
+  for (const site of ['staging', 'eu production', 'staging', 'eu production']) {
+    writeFileSync(file, JSON.stringify({ ...access, site }));
+    names.push(/Saved context (\S+)\./.exec((await run('context', 'import', file)).out)?.[1] ?? '');
+  }
+  expect(names).toEqual(['ops-2', 'ops-2-eu-production', 'ops-2', 'ops-2-eu-production']);
+});
+
 it('writes PEM files instead of an access file or with one, and replaces them at a renewal', async () => {
   const { home, site, file, run, add } = await newSite();
   const pem = join(home, 'new/pem');
