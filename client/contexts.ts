@@ -20,6 +20,13 @@ export interface Context {
   readonly insecure?: boolean;
 }
 
+/** The restore that created a context. The context may change only a site that descends from it. */
+export interface ContextRestore {
+  readonly id: string;
+  readonly context: string;
+  readonly file: string;
+}
+
 const fieldTypes = new Map<string, string>([
   ['provisioner', 'string'],
   ['discovery', 'string'],
@@ -67,6 +74,18 @@ export class Contexts {
   fileOf(name: string): string {
     if (isContextName(name)) return join(this.directory, `${name}.json`);
     throw new SettingsError(`${JSON.stringify(name)} is not a context name: expected ${contextNameRule}`);
+  }
+
+  /** The file is separate from the context's, because earlier releases reject a context with an unknown key. */
+  restoreFileOf(name: string): string {
+    return this.fileOf(name).replace(/json$/, 'restore');
+  }
+
+  /** Returns undefined unless `slipway restore` created the context. */
+  restoreOf(name: string): ContextRestore | undefined {
+    const file = this.restoreFileOf(name);
+    const id = readIfExists(file)?.trim();
+    return id === undefined ? undefined : { id, context: name, file };
   }
 
   names(): string[] {

@@ -2,7 +2,7 @@
 
 import { expandHome } from '../shared/files/home.js';
 import { defaultPorts, tryNormaliseAddress } from '../shared/net/typed-address.js';
-import { type Context, Contexts, type Environment } from './contexts.js';
+import { type Context, type ContextRestore, Contexts, type Environment } from './contexts.js';
 import { SettingsError } from './settings-error.js';
 
 export type Peer = 'provisioner' | 'discovery';
@@ -33,6 +33,8 @@ export interface Settings {
   readonly addresses: readonly string[];
   /** File paths, or undefined for plaintext. */
   readonly tls: { readonly cert: string; readonly key: string; readonly ca: string } | undefined;
+  /** Set if any setting comes from a context that `slipway restore` created. */
+  readonly restore?: ContextRestore;
 }
 
 export const defaultAddress: Readonly<Record<Peer, string>> = {
@@ -73,7 +75,10 @@ export function resolveSettings(peer: Peer, sources: SettingsSources): Settings 
   if (option !== undefined) addresses = parseAddresses(peer, option, nameOf(peer));
   else if (variable) addresses = parseAddresses(peer, variable, addressVariable[peer]);
   else addresses = parseAddresses(peer, context()[peer] ?? defaultAddress[peer], `context ${context().name}`);
-  return { peer, addresses, tls: tlsOf(sources, context) };
+  const tls = tlsOf(sources, context);
+  const name = peer === 'provisioner' ? loaded?.name : undefined;
+  const restore = name === undefined ? undefined : Contexts.required(env).restoreOf(name);
+  return { peer, addresses, tls, ...(restore && { restore }) };
 }
 
 function selectedContext({ given, env }: SettingsSources): NamedContext {

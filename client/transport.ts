@@ -3,12 +3,17 @@
 import { setMaxListeners } from 'node:events';
 import { type ClientReadableStream, status } from '@grpc/grpc-js';
 import { systemClock } from '../shared/async/clock.js';
+import {
+  type GetStatusResponse,
+  ProvisionerServiceService,
+} from '../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { callUnary, type UnaryMethod } from '../shared/grpc/client/call.js';
 import { GuardedCredentials } from '../shared/grpc/client/guarded-credentials.js';
 import { RpcError } from '../shared/grpc/errors.js';
 import { isCertificateRejected, isServiceUnverified } from './certificate-failure.js';
 import { ChannelPool } from './channel-pool.js';
 import type { Identity } from './identity.js';
+import { assertRestoredSite, whyOtherSite } from './restore-check.js';
 import type { Settings, SettingsSources } from './settings.js';
 
 /** A method of a generated service definition, such as `FleetServiceService.getFleetTotals`. */
@@ -21,17 +26,24 @@ export interface Method<Req, Res> {
 /** By the API's naming convention, these methods change nothing and can be repeated. */
 const readOnlyMethod = /\/(?:Get|List)\w+$/;
 
+const { getStatus } = ProvisionerServiceService;
+
 export class Transport {
   readonly addresses: readonly string[];
   /** Undefined for plaintext. */
   readonly #identity: Identity | undefined;
+  readonly #restore: Settings['restore'];
+  readonly #warn: SettingsSources['warn'];
   readonly #channels: ChannelPool;
   readonly #closed = new AbortController();
   #preferred = 0;
   #filesVersion = 0;
+  #hasWarned = false;
 
-  private constructor(addresses: readonly string[], identity?: Identity) {
+  private constructor({ addresses, restore }: Settings, warn: SettingsSources['warn'], identity?: Identity) {
     this.addresses = addresses;
+    this.#restore = restore;
+    this.#warn = warn;
     this.#identity = identity;
     this.#channels = new ChannelPool(identity?.credentials ?? new GuardedCredentials(systemClock));
     // A connection keeps the certificates of its handshake, and is closed when one expires or its CA is dropped.
@@ -48,16 +60,14 @@ export class Transport {
    * @throws SettingsError if a file cannot be used
    */
   static async open(
-    { peer, addresses, tls }: Settings,
+    settings: Settings,
     messages: Pick<SettingsSources, 'nameOf' | 'warn'>,
   ): Promise<Transport> {
+    const { peer, tls } = settings;
+    if (tls === undefined) return new Transport(settings, messages.warn);
     // The certificate code dominates the startup time, so it is imported only if TLS is used.
-    if (tls !== undefined)
-      return new Transport(
-        addresses,
-        await (await import('./identity.js')).openIdentity(tls, peer, messages),
-      );
-    return new Transport(addresses);
+    const { openIdentity } = await import('./identity.js');
+    return new Transport(settings, messages.warn, await openIdentity(tls, peer, messages));
   }
 
   /** Aborted by `close`. */
@@ -83,25 +93,17 @@ export class Transport {
    * @throws RpcError
    */
   async call<Req, Res>(method: Method<Req, Res>, request: Req, timeoutMs: number): Promise<Res> {
-    const { path, requestSerialize, responseDeserialize } = method;
     const untried = new Set(this.addresses);
     for (let { address } = this; ; ) {
       untried.delete(address);
       const { filesVersion } = this;
-      const invoke: UnaryMethod<Req, Res> = (message, metadata, options, callback) =>
-        this.#channels.start(address, (client) =>
-          client.makeUnaryRequest(
-            path,
-            requestSerialize,
-            responseDeserialize,
-            message,
-            metadata,
-            options,
-            (error, response) => callback(error, response as Res),
-          ),
-        );
+      let isRepeatable = true;
       try {
-        return await callUnary(invoke, request, { timeoutMs, signal: this.closed });
+        if (!readOnlyMethod.test(method.path)) await this.#checkRestore(address, timeoutMs);
+        isRepeatable = readOnlyMethod.test(method.path);
+        const response = await this.#callAt(address, method, request, timeoutMs);
+        if (method.path === getStatus.path) this.#warnIfOtherSite(address, response as GetStatusResponse);
+        return response;
       } catch (error) {
         if (!(error instanceof RpcError)) throw error;
         if (isCertificateRejected(error) || (isServiceUnverified(error) && error.neverConnected)) {
@@ -111,7 +113,7 @@ export class Transport {
         if (!isUnreachable(error)) throw error;
         this.failOver(address, error);
         const [next] = untried;
-        if (next === undefined || !(error.neverConnected || readOnlyMethod.test(path))) throw error;
+        if (next === undefined || !(error.neverConnected || isRepeatable)) throw error;
         address = untried.has(this.address) ? this.address : next;
       }
     }
@@ -144,6 +146,41 @@ export class Transport {
     this.#closed.abort(new RpcError(status.CANCELLED, 'the client is closed'));
     this.#channels.close();
     this.#identity?.close();
+  }
+
+  #callAt<Req, Res>(
+    address: string,
+    method: Method<Req, Res>,
+    request: Req,
+    timeoutMs: number,
+  ): Promise<Res> {
+    const { path, requestSerialize, responseDeserialize } = method;
+    const invoke: UnaryMethod<Req, Res> = (message, metadata, options, callback) =>
+      this.#channels.start(address, (client) =>
+        client.makeUnaryRequest(
+          path,
+          requestSerialize,
+          responseDeserialize,
+          message,
+          metadata,
+          options,
+          (error, response) => callback(error, response as Res),
+        ),
+      );
+    return callUnary(invoke, request, { timeoutMs, signal: this.closed });
+  }
+
+  /** Runs before every change, because another provisioner can take the address at any time. @throws RpcError */
+  async #checkRestore(address: string, timeoutMs: number): Promise<void> {
+    if (this.#restore === undefined) return;
+    assertRestoredSite(this.#restore, address, await this.#callAt(address, getStatus, {}, timeoutMs));
+  }
+
+  #warnIfOtherSite(address: string, answer: GetStatusResponse): void {
+    const why = this.#restore && whyOtherSite(this.#restore, address, answer);
+    if (why === undefined || this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#warn(`${why}, so the context can only read it`);
   }
 }
 

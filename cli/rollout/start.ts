@@ -19,13 +19,14 @@ import {
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../command-error.js';
-import { confirm } from '../confirm.js';
+import { confirm, describeQuestion } from '../confirm.js';
 import type { Connection } from '../connection/connect.js';
 import { checkFilter, suggestName } from '../connection/names.js';
 import { warnAboutObstacle } from '../connection/obstacle.js';
 import type { ConnectionOptions } from '../connection/options.js';
 import { planApiOf } from '../connection/plan.js';
 import { recordPages } from '../connection/records.js';
+import { fetchSiteLabel } from '../connection/site-label.js';
 import {
   addFilterOptions,
   type FilterOptions,
@@ -245,7 +246,7 @@ async function roll(
   const { name, flags, args } = invocation;
   const { selected, leftOut } = selection;
   const { json } = flags;
-  const { client, call } = provisioner;
+  const { call } = provisioner;
   const isOneUpdate = isUpdateById(invocation);
   const extra = { leftOut };
   const identities = selected.map((record) => record.identity);
@@ -262,16 +263,13 @@ async function roll(
       write(text);
   const pace = paceOf(flags, selected.length);
   const plan = `${name === 'shutdown' ? 'shut down' : name} ${count(selected.length, 'node')}`;
+  const question = async () => ({ action: plan, site: await fetchSiteLabel(provisioner), details: pace });
   if (flags.dryRun) {
-    write(`Dry run: the command would ${plan}${pace}.\n`);
+    write(`Dry run: the command would ${describeQuestion(await question())}.\n`);
     if (operations[name].needsRuns) await warnAboutObstacle(provisioner, terminal, name === 'update');
     return printUnstarted();
   }
-  if (flags.yes === undefined && !isOneUpdate) {
-    // Name the site, because the current context may not be the intended one.
-    const { site } = await call(client.getStatus, {});
-    await confirm(`${plan} at site ${printable(site)}${pace}`, terminal);
-  }
+  if (flags.yes === undefined && !isOneUpdate) await confirm(await question(), terminal);
 
   const interrupt = interruptOf(terminal);
   const rollout = await startSelected(invocation, selection, call, interrupt);

@@ -19,6 +19,14 @@ export type SavedContext =
   | { readonly kind: 'saved'; readonly name: string; readonly isCurrent: boolean }
   | { readonly kind: 'failed'; readonly why: string };
 
+interface SaveOptions {
+  readonly directory: string;
+  readonly wanted: string | undefined;
+  /** Set by a restore. A context that it creates cannot change the original, and neither can its later versions. */
+  readonly restoreId?: string;
+  readonly env: Environment;
+}
+
 /** @param directory the site's absolute path */
 export function operatorContext(
   directory: string,
@@ -39,7 +47,7 @@ export function operatorContext(
  */
 export async function saveSiteContext(
   context: SiteContext,
-  { directory, wanted, env }: { directory: string; wanted: string | undefined; env: Environment },
+  { directory, wanted, restoreId, env }: SaveOptions,
 ): Promise<SavedContext> {
   try {
     const contexts = Contexts.required(env);
@@ -48,11 +56,10 @@ export async function saveSiteContext(
     let name = base;
     for (let number = 2; taken.includes(name) && !isSameIdentity(contexts, name, context); number++)
       name = `${base.slice(0, 56)}-${number}`;
-    return {
-      kind: 'saved',
-      name,
-      isCurrent: await saveContext(contexts, name, context, taken.includes(name)),
-    };
+    const exists = taken.includes(name);
+    const isOriginal = exists && contexts.restoreOf(name) === undefined;
+    const isCurrent = await saveContext(contexts, name, context, exists, isOriginal ? undefined : restoreId);
+    return { kind: 'saved', name, isCurrent };
   } catch (error) {
     const isExpected = error instanceof SettingsError || error instanceof CommandError;
     if (isExpected || (error instanceof Error && 'syscall' in error))

@@ -113,6 +113,8 @@ export interface Member {
 
 export interface Overview {
   readonly site: string;
+  /** The provisioner's address, as the dashboard's server connects to it. */
+  readonly address: string;
   readonly caller: { readonly name: string; readonly canOperate: boolean };
   readonly hasNodeKeys: boolean;
   readonly paused: boolean;
@@ -279,6 +281,8 @@ export interface Identities {
   /** Says which pending machines may be missing. Empty if none are. */
   readonly pendingNote: string;
   readonly enrolmentClosed: boolean;
+  /** True if that is because the store is new. */
+  readonly storeIsNew: boolean;
   readonly bindings: Page<BindingRow>;
 }
 

@@ -40,6 +40,7 @@ function apiOf(connection: Connection<ProvisionerServiceService>) {
       call(method, request, timeoutMs);
   const nodeTimeoutMs = Math.max(target.timeoutMs, nodeCallTimeoutMs);
   return {
+    address: () => connection.transport.address,
     getStatus: rpc(client.getStatus),
     getHost: rpc(client.getHost),
     pause: rpc(client.pause),

@@ -27,6 +27,7 @@ import { type Publishing, revisionService } from './api/revision-service.js';
 import { rolloutService } from './api/rollout-service.js';
 import { tokenService } from './api/token-service.js';
 import { webhookService } from './api/webhook-service.js';
+import { RevisionStore } from './changes/revisions/revision-store.js';
 import type { RolloutAttention } from './changes/rollouts/attention.js';
 import { reportRollouts } from './changes/rollouts/metrics.js';
 import type { Rollouts } from './changes/rollouts/rollouts.js';
@@ -35,6 +36,7 @@ import { ProfileSource } from './configuration/profiles/profile-source.js';
 import { siteFeatures } from './configuration/profiles/warnings.js';
 import { checkNodeKeysMode } from './identity/bindings/node-keys.js';
 import { allPartitions } from './model/partition.js';
+import { BackupProbe } from './monitoring/problems/backup-probe.js';
 import { ExpiryProbe } from './monitoring/problems/expiry-probe.js';
 import { StoreProbe } from './monitoring/problems/store-probe.js';
 import { openTracer } from './monitoring/tracing/open-tracer.js';
@@ -47,6 +49,8 @@ import { openTrust } from './startup/trust.js';
 import { waitForDatabase } from './startup/wait-for-database.js';
 import { measureSite, watchProblems } from './startup/watch-problems.js';
 import { prepareDataDir } from './store/local/data-dir.js';
+import { StoredLineage } from './store/stored-lineage.js';
+import { CopyGuard } from './transport/sightings/copy-guard.js';
 import { storedDigestKey } from './updates/deliveries/digest-key.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
 
@@ -114,7 +118,17 @@ export async function createApp(
     log,
   });
   const storeProbe = new StoreProbe(stores.keyed, stores.database ? undefined : config.data_dir);
-  const probes = { storeProbe, expiries: new ExpiryProbe(), webhooks, peerSettings: cluster.peerSettings };
+  const lineage = new StoredLineage(storeProbe.keyed, () => eventLog.status);
+  const copyGuard = new CopyGuard({ instance, lineage, clock, log });
+  const backups = new BackupProbe({
+    withinMs: config.backup_within,
+    store: storeProbe.keyed,
+    bindings: () => provisioner.nodeKeys.bindings.all.values(),
+    revisions: new RevisionStore(stores.keyed),
+    clock,
+  });
+  const { peerSettings } = cluster;
+  const probes = { storeProbe, expiries: new ExpiryProbe(), backups, copyGuard, webhooks, peerSettings };
   let attention: RolloutAttention | undefined;
   let server: RunningServer | undefined;
   let rollouts: Rollouts | undefined;
@@ -138,6 +152,7 @@ export async function createApp(
       recordStore: stores.records,
       keyedStore: storeProbe.keyed,
       recordedEvents: recordedEvents(eventLog),
+      copyGuard,
       membership: membership.isShared ? membership : undefined,
       surveyPeers: cluster.surveyPeers,
       planPeers: membership.isShared ? cluster.planPeers : undefined,
@@ -181,6 +196,8 @@ export async function createApp(
   };
 
   try {
+    // A restored copy must know that it is one before it resumes any work. The embedded store answers without I/O.
+    await waitForDatabase(() => lineage.read(), config, context);
     // This comes before any other I/O, so that it reads the events that retention is about to remove.
     // In a cluster, each partition is restored when this member takes it over.
     if (!membership.isShared) await provisioner.restore(allPartitions);
@@ -205,6 +222,7 @@ export async function createApp(
           refusals: provisioner.refusals,
           nodeKeys: provisioner.nodeKeys,
           site: provisioner.site,
+          lineage,
           profiles,
           loadHistory: createHistoryLoader(eventLog, clock, log),
           authenticator: trust.tls?.authenticator,
@@ -229,7 +247,7 @@ export async function createApp(
           clock,
           log,
         }),
-        backupService({ stores, records: provisioner.records, events: provisioner.events, log }),
+        backupService({ stores, records: provisioner.records, backups, events: provisioner.events, log }),
         planService(provisioner.planner, cluster.peerSettings, log),
         authorityService({
           sources: trust,
@@ -325,7 +343,7 @@ export async function createApp(
     void rollouts.watch();
     void publishing?.changes.watch();
     void reportRollouts(rolloutApi.attention, metrics, clock, stopping.signal);
-    watchProblems(config, { ...probes, provisioner, cluster, trust, clock, log }, stopping.signal);
+    watchProblems(config, { ...probes, lineage, provisioner, cluster, trust, clock, log }, stopping.signal);
   } catch (error) {
     await stop();
     throw error;

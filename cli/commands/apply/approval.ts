@@ -2,10 +2,10 @@
 
 import { shortChange } from '../../../shared/model/change-id.js';
 import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
-import { confirm } from '../../confirm.js';
+import { confirm, describeQuestion, type Question } from '../../confirm.js';
+import { labelSite } from '../../connection/site-label.js';
 import { textOutput } from '../../rollout/follow.js';
 import { leftOutText, noUpdateText } from '../../rollout/left-out.js';
 import { paceOf, unstartedDocument } from '../../rollout/start.js';
@@ -13,7 +13,7 @@ import { followChange, type Outcome } from './follow-change.js';
 import { Proposal } from './proposal.js';
 import { prepareReview, type Review, warnAboutReview } from './review.js';
 import { reviewText } from './review-text.js';
-import type { Context, Flags } from './runner.js';
+import type { Context } from './runner.js';
 
 /** Shows the review, asks, and follows the change. @param outcomeIfDeclined as for `confirm` */
 export async function askAndApply(
@@ -38,13 +38,13 @@ export async function askAndApply(
     write(noUpdateText(leftOut));
     return { document };
   }
-  const action = describeAction(review, flags);
+  const question = questionOf(review, context);
   if (flags.dryRun) {
-    write(`Dry run: the command would ${action}.\n`);
+    write(`Dry run: the command would ${describeQuestion(question)}.\n`);
     return { document };
   }
   if (flags.yes) return await followChange(review, options, context);
-  await confirm(action, terminal, outcomeIfDeclined);
+  await confirm(question, terminal, outcomeIfDeclined);
   // If a secret appears after the review, the plans of its nodes still need approval.
   const skipped = review.withoutSecret;
   const outcome = await followChange(
@@ -76,15 +76,17 @@ export async function askAboutSkipped(first: Review, outcome: Outcome, context: 
   return { document: { ...document, ...(allResults && { results: allResults }), published }, error };
 }
 
-/** Names the site, because the current context may not be the intended one. */
-function describeAction({ proposal, selected, booting, status }: Review, flags: Flags): string {
+function questionOf(
+  { proposal, selected, booting, status }: Review,
+  { flags, provisioner }: Context,
+): Question {
   const nodes = selected.length + booting.length;
   const update = `update ${count(nodes, 'node')}`;
-  const site = `at site ${printable(status.site)}`;
-  if (!proposal.publishes) return `${update} ${site}${paceOf(flags, nodes)}`;
+  const site = labelSite(status.site, provisioner);
+  if (!proposal.publishes) return { action: update, site, details: paceOf(flags, nodes) };
   const publish =
     proposal.undo === undefined
       ? `publish revision ${shortRevision(proposal.response.id)}`
       : `undo change ${shortChange(proposal.undo.change.id)}`;
-  return `${publish} ${site}${nodes > 0 ? ` and ${update}${paceOf(flags, nodes)}` : ''}`;
+  return { action: publish, site, details: nodes > 0 ? ` and ${update}${paceOf(flags, nodes)}` : '' };
 }

@@ -172,7 +172,7 @@ The filters leave out 1 node (web-2). To complete the change, apply again
 without that limit.
 If the new content fails and stops the rollout, the site goes back to revision
 aaaaaaaa, provided that this is safe.
-Dry run: the command would publish revision bbbbbbbb at site lab and update 2 nodes.
+Dry run: the command would publish revision bbbbbbbb at site lab (127.0.0.1:1) and update 2 nodes.
 `);
     expect(JSON.parse((await apply([...flags, '--json'])).out)).toMatchObject({
       dryRun: true,

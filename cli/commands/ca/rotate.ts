@@ -10,9 +10,10 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
-import { withFleet } from '../../connection/connect.js';
+import { withFleet, withProvisioner } from '../../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { allRecords } from '../../connection/records.js';
+import { fetchSiteLabel } from '../../connection/site-label.js';
 import { writeAtomically } from '../../files/write.js';
 import { filterOf } from '../../options/node-filter.js';
 import { viewOf } from '../../presentation/text/view.js';
@@ -217,7 +218,8 @@ async function takeStep(call: Call, before: Rotation, step: Step): Promise<void>
   const conditions = before.written ? checklist(site, before, step, revoked) : [];
   if (!options.yes) print(call, conditions);
   if (conditions.length > 0 && !options.yes) {
-    await confirm(`${steps[step].plan} ${nameCas(cas)}`, terminal);
+    const action = `${steps[step].plan} ${nameCas(cas)}`;
+    await confirm({ action, site: await withProvisioner(options, terminal, fetchSiteLabel) }, terminal);
     // The question may have been open for a long time.
     revocations = lookUp();
   }

@@ -20,6 +20,7 @@ import { extraTimeoutMs } from '../../connection/extra.js';
 import { isFrozen } from '../../connection/names.js';
 import { warnAboutObstacle } from '../../connection/obstacle.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+import { fetchSiteLabel } from '../../connection/site-label.js';
 import type { OperationName } from '../../presentation/describe/rollouts.js';
 import { provisionLine, releaseLine, reprovisionLine, stopLine } from '../../presentation/hosts/control.js';
 import { printJson } from '../../presentation/json/print.js';
@@ -89,18 +90,19 @@ export function defineReprovision(command: Command, terminal: Terminal, args: re
 
 /** With --yes or without a terminal it only warns, so that scripts keep working. */
 async function askIfFrozen(
-  { call }: Connection<unknown>,
+  connection: Connection<unknown>,
   identity: string,
   { yes }: RolloutFlags,
   terminal: Terminal,
 ): Promise<void> {
   const listNodeRecords = (request: ListNodeRecordsRequest) =>
-    call(FleetServiceService.listNodeRecords, request, extraTimeoutMs);
+    connection.call(FleetServiceService.listNodeRecords, request, extraTimeoutMs);
   if (!(await isFrozen({ listNodeRecords }, identity))) return;
   terminal.err(
     `warning: ${identity} is frozen. It will stay in provisioning mode,\nwithout renewals, until the freeze ends.\n`,
   );
-  if (terminal.ask !== undefined && !yes) await confirm(`reprovision ${identity}`, terminal);
+  if (terminal.ask === undefined || yes) return;
+  await confirm({ action: `reprovision ${identity}`, site: await fetchSiteLabel(connection) }, terminal);
 }
 
 export function defineRestart(command: Command, terminal: Terminal, args: readonly string[]): void {

@@ -12,6 +12,7 @@ import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
 import { withIdentities } from '../../connection/connect.js';
+import { fetchSiteLabel } from '../../connection/site-label.js';
 import { pendingLines } from '../../presentation/fleet/identities.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
@@ -80,7 +81,8 @@ async function selectPending(
     });
   if (!options.yes) {
     terminal.err(`${pendingLines(selected, viewOf(terminal)).join('\n')}\n`);
-    await confirm(`approve ${count(selected.length, 'machine')} without comparing fingerprints`, terminal);
+    const action = `approve ${count(selected.length, 'machine')} without comparing fingerprints`;
+    await confirm({ action, site: await fetchSiteLabel(connection) }, terminal);
   }
   return selected.map(({ refusal }) => ({
     identity: refusal?.identity ?? '',

@@ -12,6 +12,7 @@ import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
 import { withIdentities } from '../../connection/connect.js';
+import { fetchSiteLabel } from '../../connection/site-label.js';
 import { bindingLines } from '../../presentation/fleet/identities.js';
 import { printJson } from '../../presentation/json/print.js';
 import { formatClock } from '../../presentation/text/time.js';
@@ -57,7 +58,8 @@ async function enrolledBy(
     throw new CommandError('no bound name was enrolled by that token', { exitCode: exitCodes.notFound });
   if (!options.yes) {
     terminal.err(`${bindingLines(bindings, viewOf(terminal)).join('\n')}\n`);
-    await confirm(`retire ${count(bindings.length, 'node')}`, terminal);
+    const action = `retire ${count(bindings.length, 'node')}`;
+    await confirm({ action, site: await fetchSiteLabel(connection) }, terminal);
   }
   return bindings.map(({ identity }) => identity);
 }

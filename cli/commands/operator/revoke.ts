@@ -13,6 +13,7 @@ import { confirm } from '../../confirm.js';
 import { parseAccessFile } from '../../connection/access-file.js';
 import { withOperators } from '../../connection/connect.js';
 import type { ConnectionOptions } from '../../connection/options.js';
+import { fetchSiteLabel } from '../../connection/site-label.js';
 import { readText } from '../../files/read.js';
 import type { SiteChoice } from '../../site/find.js';
 import { secretsReminder } from '../../site/kubernetes/reminder.js';
@@ -46,24 +47,23 @@ export async function revokeOperator(who: string, options: RevokeOptions, termin
   const site = connectedSite(options, terminal);
   const files = site?.revocationFiles ?? [];
   const selection = await select(who, site, terminal);
-  const { enforcedBy, unconfirmed } = await withOperators(
-    options,
-    terminal,
-    async ({ client, call, target }) => {
-      const own = target.tls && holderOf(certificatesIn(target.tls.cert));
-      if (own && selection.keyHashes.includes(own.keyHash) && !options.yes)
-        await confirm('revoke the certificate that this command is using, and lose its access', terminal);
-      return call(client.revokeOperator, selection).catch((error: Error) => {
-        const code = error.cause instanceof RpcError ? error.cause.code : status.UNKNOWN;
-        if (files.length === 0 || !outages.includes(code)) throw error;
-        const why =
-          code === status.UNIMPLEMENTED
-            ? 'the provisioner is too old to enforce it; upgrade it'
-            : error.message;
-        return { enforcedBy: [], unconfirmed: [`the services: ${why}`] };
-      });
-    },
-  );
+  const { enforcedBy, unconfirmed } = await withOperators(options, terminal, async (connection) => {
+    const { client, call, target } = connection;
+    const own = target.tls && holderOf(certificatesIn(target.tls.cert));
+    if (own && selection.keyHashes.includes(own.keyHash) && !options.yes) {
+      const action = 'revoke the certificate that this command is using, and lose its access';
+      await confirm({ action, site: await fetchSiteLabel(connection) }, terminal);
+    }
+    return call(client.revokeOperator, selection).catch((error: Error) => {
+      const code = error.cause instanceof RpcError ? error.cause.code : status.UNKNOWN;
+      if (files.length === 0 || !outages.includes(code)) throw error;
+      const why =
+        code === status.UNIMPLEMENTED
+          ? 'the provisioner is too old to enforce it; upgrade it'
+          : error.message;
+      return { enforcedBy: [], unconfirmed: [`the services: ${why}`] };
+    });
+  });
   const say = (line: string) => terminal.out(`${printable(line)}\n`);
   if (enforcedBy.length > 0) {
     for (const keyHash of selection.keyHashes) say(`Revoked ${selection.name || 'the key'} (${keyHash}).`);

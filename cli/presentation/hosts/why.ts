@@ -70,7 +70,8 @@ export function explainNode(response: GetHostResponse, view: View): Explanation 
   const [first, ...others] = shown;
   return {
     verdict: { text: `${printable(record.identity)} is ${health}.`, style: healthStyles[health] ?? 'title' },
-    summary: sentence(`It ${summaryOf(record)}`),
+    summary:
+      sentence(`It ${summaryOf(record)}`) + (response.matchesNoProfile ? ' No profile matches it.' : ''),
     details: first === undefined || isFreeze(first) ? [] : printableLines(first.details),
     nextSteps: [adviceLine(first?.advice ?? ''), nextAttempt(response, view)].filter(Boolean),
     otherProblems: [

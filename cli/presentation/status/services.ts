@@ -62,7 +62,9 @@ const titles: Readonly<Record<string, string>> = {
   NO_REVISION: 'No profiles are in use.',
   HELPER_FAILING: 'The helper fails for every node.',
   DISCOVERY_UNREACHABLE: 'Discovery is unreachable.',
-  ENROLMENT_CLOSED: 'Enrolment is closed.',
+  ENROLMENT_CLOSED: 'No new machine can enrol.',
+  ORIGINAL_RUNNING: 'This provisioner is a copy, and has halted.',
+  BACKUP_OVERDUE: 'A backup is overdue.',
   MEMBER_DOWN: 'A cluster member has a problem.',
   MEMBERS_DIFFER: "The members' settings differ.",
   JOIN_RULES_DIFFER: "The members' join rules differ.",
@@ -84,6 +86,8 @@ export function serviceEntries(
 ): Entry[] {
   const { problems = [] } = status.siteProblems ?? {};
   const entries = [...pauseEntry(status.pause, view), ...problemEntries(problems)];
+  // A halted copy's other faults follow from that.
+  if (problems.some(({ kind }) => kind === 'ORIGINAL_RUNNING')) return entries;
   for (const { kinds, lines, effect, advice = checkLog } of componentsOf(status, webhooks, view)) {
     const faults = lines.filter(isHighlighted);
     const isListed = problems.some(({ kind }) => kinds.includes(kind));

@@ -32,7 +32,7 @@ const retryMs = 2000;
 
 /** Streams until the page disconnects. */
 export async function streamLive(response: ServerResponse, options: LiveStreamOptions): Promise<void> {
-  const { poller, query, view, clock, allowActions } = options;
+  const { api, poller, query, view, clock, allowActions } = options;
   const closed = new AbortController();
   const { signal } = closed;
   response.once('close', () => closed.abort());
@@ -48,7 +48,7 @@ export async function streamLive(response: ServerResponse, options: LiveStreamOp
   const update = () => {
     const { latest, history } = poller;
     if (latest instanceof CommandError) send({ kind: 'unavailable', message: latest.message });
-    else send({ kind: 'overview', overview: overviewOf(latest, view(), allowActions) });
+    else send({ kind: 'overview', overview: overviewOf(latest, view(), allowActions, api.address()) });
     const samples = history.after(sentUntil);
     sentUntil = samples.at(-1)?.time ?? sentUntil;
     if (samples.length > 0) send({ kind: 'samples', samples });

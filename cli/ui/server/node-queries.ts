@@ -82,6 +82,7 @@ export async function readIdentities(
       .map((machine) => pendingRow(machine, view)),
     pendingNote: unavailable.map((why) => sentence(`Not included: ${printable(why)}`)).join(' '),
     enrolmentClosed: nodeKeys?.enrolmentClosed ?? false,
+    storeIsNew: nodeKeys?.storeIsNew ?? false,
     bindings,
   };
 }

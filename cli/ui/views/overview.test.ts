@@ -76,7 +76,7 @@ test.each<[string, Status, string[]]>([
         problems: [{ kind: 'HELPER_FAILING' }, { kind: 'ENROLMENT_CLOSED' }, { kind: 'FUTURE' }],
       },
     },
-    ['The helper fails for every node.', 'Enrolment is closed.', 'The site has a problem.'],
+    ['The helper fails for every node.', 'No new machine can enrol.', 'The site has a problem.'],
   ],
   ['another cause of not being ready', { ready: false }, ['The provisioner is not ready.']],
 ])('shows the banners for %s', (_, status, titles) => {

@@ -35,7 +35,7 @@ const doneStates = [NodeState.CONFIRMED, NodeState.SHUT_DOWN];
 const activeStates = [NodeState.AWAITING_CONFIRMATION, NodeState.RUNNING, NodeState.WAITING];
 const blockedStates = [NodeState.DEFERRED, NodeState.REFUSED, NodeState.FAILED];
 
-export function overviewOf(snapshot: Snapshot, view: View, allowActions = true): Overview {
+export function overviewOf(snapshot: Snapshot, view: View, allowActions = true, address = ''): Overview {
   const { status, totals, webhooks } = snapshot;
   const { site, caller } = status;
   const isOperator = caller?.roles.includes('operator') ?? false;
@@ -43,6 +43,7 @@ export function overviewOf(snapshot: Snapshot, view: View, allowActions = true):
   const running = listed(snapshot.rollouts)?.rollouts.filter(({ endedAt }) => endedAt === undefined);
   return {
     site: printable(site),
+    address: printable(address),
     caller: { name: printable(caller?.name ?? ''), canOperate: isOperator && allowActions },
     hasNodeKeys: status.nodeKeys !== undefined,
     ...attentionView(snapshot, view),

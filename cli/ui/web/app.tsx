@@ -120,6 +120,7 @@ export function App(): JSX.Element {
         <ActionDialog
           key={prompt}
           prompt={prompt}
+          site={overview && `${overview.site} (${overview.address})`}
           paused={overview?.paused ?? false}
           onDone={setNotice}
           onClose={() => setPrompt((current) => (current === prompt ? undefined : current))}

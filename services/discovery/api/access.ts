@@ -16,6 +16,7 @@ export const bindingAccess: AccessTable = {
   AddRevokedKeys: ['provisioner'],
   AddRevokedTokens: ['provisioner'],
   GetSiteCas: ['provisioner'],
+  SendHeartbeat: ['provisioner'],
 };
 
 /** NodeRegistryService is open: nodes have no site certificate, so each report is authenticated on its own. */

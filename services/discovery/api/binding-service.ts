@@ -1,16 +1,19 @@
-// Implements slipway.discovery.v1.BindingService, through which the provisioner sends its bindings and revocations.
+// Implements slipway.discovery.v1.BindingService, through which the provisioner sends its bindings, revocations
+// and heartbeats.
 
 import { status } from '@grpc/grpc-js';
 import type {
   AddRevokedKeysRequest,
   AddRevokedTokensRequest,
   BindingServiceServer,
+  SendHeartbeatRequest,
   SetBindingsRequest,
   NameBinding as WireBinding,
 } from '../../../shared/gen/slipway/discovery/v1/bindings.js';
 import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
+import { fromDuration, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { type Heartbeat, heartbeatLimits } from '../../../shared/model/heartbeat.js';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { summariseSiteCas } from '../../../shared/tls/site-cas.js';
@@ -18,6 +21,7 @@ import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-
 import { revocationsCapacity, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
 import type { Files } from '../files.js';
 import type { NameBinding } from '../registry/bindings.js';
+import type { LiveProvisioners } from '../registry/provisioners.js';
 
 const maxBindings = 200;
 
@@ -33,11 +37,23 @@ export interface RevokedHashes {
 export function bindingService(
   bind: (binding: NameBinding) => void,
   revoked: RevokedHashes,
+  provisioners: LiveProvisioners,
   { tls, caStatements }: Pick<Files, 'tls' | 'caStatements'>,
   log: Logger,
 ): BindingServiceServer {
   return {
     getSiteCas: unary(log, async () => summariseSiteCas(tls?.files.current, caStatements?.current)),
+    sendHeartbeat: unary(log, (request: SendHeartbeatRequest, { peerHost }) => {
+      const { others, uptimeMs } = provisioners.record(toHeartbeat(request), peerHost);
+      return {
+        others: others.map(({ provisioner, startedAt, lineage, address, sequence }) => ({
+          heartbeat: { provisioner, startedAt: toTimestamp(startedAt), lineage: [...lineage] },
+          address,
+          sequence,
+        })),
+        uptime: toDuration(Math.floor(uptimeMs)),
+      };
+    }),
     setBindings: unary(log, ({ bindings }: SetBindingsRequest) => {
       if (bindings.length > maxBindings)
         throw invalidField('bindings', `expected at most ${maxBindings} entries`);
@@ -57,6 +73,17 @@ export function bindingService(
       return {};
     }),
   };
+}
+
+function toHeartbeat({ provisioner, startedAt, lineage }: SendHeartbeatRequest): Heartbeat {
+  const { lineageIds, idLength } = heartbeatLimits;
+  const isId = (text: string) => text !== '' && text.length <= idLength;
+  if (!isId(provisioner)) throw invalidField('provisioner', `expected 1 to ${idLength} characters`);
+  if (lineage.length > lineageIds || !lineage.every(isId))
+    throw invalidField('lineage', `expected at most ${lineageIds} IDs of 1 to ${idLength} characters`);
+  if (startedAt === undefined || Number.isNaN(startedAt.getTime()))
+    throw invalidField('started_at', 'expected a time');
+  return { provisioner, startedAt: startedAt.getTime(), lineage };
 }
 
 function addHashes(revoked: Set<string>, hashes: readonly string[], field: string): void {

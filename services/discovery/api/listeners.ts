@@ -23,6 +23,7 @@ import { type Monitor, type Readiness, startMonitor } from '../../../shared/tele
 import type { DiscoveryConfig } from '../config.js';
 import type { Dependencies, Discovery } from '../discovery.js';
 import type { Files } from '../files.js';
+import { LiveProvisioners } from '../registry/provisioners.js';
 import { originOf } from '../reports/source-rates.js';
 import {
   bindingAccess,
@@ -151,9 +152,16 @@ export class Listeners {
         },
         {
           definition: BindingServiceService,
-          implementation: bindingService((binding) => discovery.bind(binding), revoked, files, log),
+          implementation: bindingService(
+            (binding) => discovery.bind(binding),
+            revoked,
+            new LiveProvisioners(clock),
+            files,
+            log,
+          ),
           access: bindingAccess,
           limits: {
+            SendHeartbeat: { maxRequestBytes: 32 << 10 },
             SetBindings: { maxRequestBytes: 128 << 10 },
             AddRevokedKeys: { maxRequestBytes: 2 << 20 },
             AddRevokedTokens: { maxRequestBytes: 2 << 20 },

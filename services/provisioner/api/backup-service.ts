@@ -4,12 +4,15 @@ import { status } from '@grpc/grpc-js';
 import {
   type BackupServiceServer,
   BackupServiceService,
+  type RecordBackupRequest,
 } from '../../../shared/gen/slipway/provisioner/v1/backup.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { serverStream } from '../../../shared/grpc/server/handler.js';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
+import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
+import { fromDuration } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventSink } from '../model/event.js';
+import type { BackupProbe } from '../monitoring/problems/backup-probe.js';
 import { StoreError } from '../store/log-store.js';
 import type { SnapshotSink } from '../store/snapshot/format.js';
 import { callerOf } from './control-status.js';
@@ -18,11 +21,15 @@ import { served } from './rpcs.js';
 export interface BackupServiceOptions {
   readonly stores: { export(sink: SnapshotSink): Promise<void> };
   readonly records: { flushBriefly(): Promise<void> };
+  readonly backups: Pick<BackupProbe, 'record'>;
   readonly events: EventSink;
   readonly log: Logger;
 }
 
-export function backupService({ stores, records, events, log }: BackupServiceOptions): ServedService {
+const maxAgeMs = 7 * 86_400_000;
+
+export function backupService(options: BackupServiceOptions): ServedService {
+  const { stores, records, backups, events, log } = options;
   const implementation: BackupServiceServer = {
     exportStore: serverStream(
       log,
@@ -30,16 +37,22 @@ export function backupService({ stores, records, events, log }: BackupServiceOpt
         // The event comes first, because a caller that cancels has also received data.
         events.publish({ type: 'STORE_EXPORTED', by: callerOf(context) });
         await records.flushBriefly();
-        await stores
-          .export((data) => write({ data }))
-          .catch((cause: unknown) => {
-            if (!(cause instanceof StoreError)) throw cause;
-            const message = `cannot read the store: ${cause.message}`;
-            throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
-          });
+        await stores.export((data) => write({ data })).catch((cause) => throwUnavailable('read', cause));
       },
       { buffered: false },
     ),
+    recordBackup: unary(log, async ({ age }: RecordBackupRequest) => {
+      const ageMs = fromDuration(age);
+      if (!(ageMs >= 0 && ageMs <= maxAgeMs)) throw invalidField('age', 'expected 0 to 7 days');
+      await backups.record(ageMs).catch((cause) => throwUnavailable('write', cause));
+      return {};
+    }),
   };
   return served(BackupServiceService, implementation);
+}
+
+function throwUnavailable(verb: 'read' | 'write', cause: unknown): never {
+  if (!(cause instanceof StoreError)) throw cause;
+  const message = `cannot ${verb} the store: ${cause.message}`;
+  throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });
 }

@@ -12,6 +12,7 @@ import type {
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import { wentToHelper } from '../diagnosis/circumstances.js';
 import type { NodeDiagnosis } from '../diagnosis/diagnose.js';
 import { problemOf } from '../diagnosis/problems.js';
 import type { SiteWatch } from '../diagnosis/site-watch.js';
@@ -41,6 +42,7 @@ export async function getHost(
   if (account === undefined) throw notFoundError(identity, overview.status(), binding);
   const { host, waits, runs, record } = account;
   const diagnosis = record && diagnose(record);
+  const isUnmatched = record && wentToHelper(record) && overview.status().profiles !== undefined;
   return {
     host: toHost(host),
     waits: waits.map((wait, index) => toWait(wait, index === 0 ? diagnosis?.findings[0] : undefined)),
@@ -48,6 +50,7 @@ export async function getHost(
     record: record && diagnosis && toWireRecord(record, diagnosis, clock.now()),
     ...(binding && { binding }),
     problems: diagnosis && record?.state === 'CONFIRMED' ? toProblems(diagnosis) : [],
+    ...(isUnmatched && { matchesNoProfile: true }),
     provisionerStartedAt: toTimestamp(overview.about.startedAt),
   };
 }

@@ -14,6 +14,7 @@ import {
   type ReleaseHostRequest,
   type ReprovisionHostRequest,
   type ResumeResponse,
+  type StoreRestores,
   type TestHelperRequest,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
@@ -29,6 +30,7 @@ import type { SiteWatch } from '../diagnosis/site-watch.js';
 import { type OperatorPause, PauseNotKeptError, PauseNotSharedError } from '../fleet/pause.js';
 import type { HistoryLoader } from '../history/records/history.js';
 import type { NodeKeys } from '../identity/bindings/node-keys.js';
+import { type Lineage, restoresIn } from '../model/lineage.js';
 import type { Overview } from '../monitoring/status/overview.js';
 import type { OperatorControl } from '../operator/operator-control.js';
 import { parseRequest } from './arguments.js';
@@ -64,6 +66,7 @@ export interface ProvisionerServiceOptions {
   readonly refusals?: RefusalReader;
   readonly nodeKeys?: Pick<NodeKeys, 'bindings' | 'status' | 'joinRules'>;
   readonly profiles?: Pick<ProfileSource, 'current'> | undefined;
+  readonly lineage?: { readonly current: Lineage };
   readonly log: Logger;
   readonly clock?: Clock;
 }
@@ -86,6 +89,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
     getStatus: unary(log, async (_, context) => ({
       ...(await statusWithRefusals(options.refusals, () => toStatus(overview.status()))),
       nodeKeys: nodeKeys?.status(),
+      restores: toRestores(options.lineage?.current ?? []),
       caller: describeCaller(context, options.authenticator),
     })),
     listHosts: unary(log, (request: ListHostsRequest, { signal }) =>
@@ -115,6 +119,11 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
     testHelper: unary(log, (request: TestHelperRequest, context) => testHelper(control, request, context)),
   };
   return served(ProvisionerServiceService, implementation);
+}
+
+function toRestores(lineage: Lineage): StoreRestores | undefined {
+  const ids = restoresIn(lineage);
+  return ids.length === 0 ? undefined : { ids };
 }
 
 function rethrowAsRpcError(error: unknown): never {

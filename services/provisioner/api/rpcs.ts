@@ -130,6 +130,7 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
   }),
   ...declare(BackupServiceService, {
     exportStore: { access: operators, limits: { maxCalls: 4 }, route: any },
+    recordBackup: { access: operators, limits: { maxCalls: 4 }, route: any },
   }),
   ...declare(PlanServiceService, {
     planNodes: { access: operators, limits: { maxCalls: 16 }, route: any },

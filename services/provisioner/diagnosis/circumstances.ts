@@ -16,6 +16,13 @@ export function circumstancesOf(traits: SiteTraits = {}, record?: NodeRecord): C
   };
 }
 
+/** Returns true if the record shows that no profile matched the node, so that it went to the helper. */
+export function wentToHelper(record: NodeRecord): boolean {
+  const source = sourceOf(record);
+  if (source !== undefined) return source === 'HELPER';
+  return Boolean(lastFinishedRun(record)?.configurationDigest) && !record.profile;
+}
+
 function onlySource({ hasHelper, hasProfiles }: SiteTraits): Circumstances['source'] {
   if (hasHelper === false) return 'PROFILE';
   return hasProfiles === false ? 'HELPER' : undefined;

@@ -181,3 +181,11 @@ export const proofOutdated: Rejection = {
   message: "the name's join rule or its row in attestation.tpm changed during the run",
   retryAfterMs: 1_000,
 };
+
+/** Describes each reason for closed enrolment. */
+export const enrolmentClosures = {
+  EMPTY: 'enrolment is closed, because the store is new and may replace a lost one',
+  RESTORED: 'enrolment is closed after a restore or a failover',
+} as const;
+
+export type EnrolmentClosure = keyof typeof enrolmentClosures;

@@ -1,6 +1,7 @@
 // Lets commands validate a snapshot, and load it or a data directory into a store that is not in use.
 
 export {
+  addRestoreId,
   loadPendingRestore,
   mergeIntoSnapshot,
   pendingFiles,

@@ -13,7 +13,12 @@ type Values = Record<string, unknown>;
 
 type Entries = Required<Pick<StoreBatch, 'rows' | 'records'>>;
 
-const marks: Values = { 'site/enrolment': { logId: '' }, 'site/restore': 'id' };
+const marks: Values = {
+  'site/enrolment': { logId: '' },
+  'site/last-backup': { at: 1 },
+  'site/lineage': [expect.any(String), 'id'],
+  'site/restore': 'id',
+};
 
 function storeWith(values: Values): Entries {
   const rows = Object.entries(values).map(([path, value]) => {
@@ -34,7 +39,7 @@ function readerOf({ rows, records }: Entries): StoreReader {
 
 async function merge(backup: StoreReader, ...replaced: StoreReader[]): Promise<Entries> {
   const batches: StoreBatch[] = await Readable.from(
-    mergeForRestore(backup, replaced, 'id', noProgress),
+    mergeForRestore(backup, replaced, { id: 'id', at: 1 }, noProgress),
   ).toArray();
   return {
     rows: batches.flatMap(({ rows = [] }) => rows),
@@ -49,7 +54,10 @@ async function restore(backupValues: Values, replacedValues: Values): Promise<Va
   const entries = await merge(backup, replaced);
   const result = valuesOf(entries);
   expect(entries.rows).toHaveLength(Object.keys(result).length);
-  expect(valuesOf(await merge(await mergeStores(backup, replaced, noProgress), replaced))).toEqual(result);
+  expect(valuesOf(await merge(await mergeStores(backup, replaced, noProgress), replaced))).toEqual({
+    ...result,
+    'site/lineage': expect.arrayContaining(['id']),
+  });
   return result;
 }
 
@@ -113,4 +121,19 @@ test('keeps the later of any two steps of CA rotations', async () => {
       expect((await restore({ [path]: backup }, { [path]: replaced }))[path]).toEqual(
         steps[Math.max(first, second)],
       );
+});
+
+test("appends the restore to the backup's lineage, or derives one for an older backup", async () => {
+  const lineageOf = async (backup: Values) =>
+    (await restore(backup, { 'site/lineage': ['x'] }))['site/lineage'];
+  expect(await lineageOf({ 'site/lineage': ['log', 'r1'], 'site/restore': 'r1' })).toEqual([
+    'log',
+    'r1',
+    'id',
+  ]);
+  expect(await lineageOf({ 'site/enrolment': { logId: 'log' }, 'site/restore': 'r1' })).toEqual([
+    'log',
+    'r1',
+    'id',
+  ]);
 });

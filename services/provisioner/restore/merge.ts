@@ -1,10 +1,11 @@
 // Streams the content of a restored store from the backup and the stores that it replaces. It keeps only the retired
 // names and the entries of the merged spaces in memory.
 
+import { tryParseJson } from '../../../shared/json.js';
 import { type KeyedRow, newRow } from '../store/keyed-rows.js';
 import { siteSpace } from '../store/keyed-store.js';
 import type { Progress, StoreBatch, StoreReader } from '../store/transfer.js';
-import type { NameChange } from './rules.js';
+import type { NameChange, Restore } from './rules.js';
 import { ruleOf, siteRules } from './spaces.js';
 
 /** The part of a replaced store that can outlast a restore. */
@@ -23,14 +24,20 @@ interface Survivors {
 export async function* mergeForRestore(
   backup: StoreReader,
   replaced: readonly StoreReader[],
-  restoreId: string,
+  restore: Pick<Restore, 'id' | 'at'>,
   progress: Progress,
 ): AsyncGenerator<StoreBatch> {
   let merged = backup;
   for (const store of replaced) merged = await mergeStores(merged, store, progress);
-  for await (const { rows = [], ...rest } of merged(progress.step('Loading the store')))
-    yield { ...rest, rows: rows.filter((row) => ruleOf(row).kind !== 'RESET') };
-  yield { rows: resetRows(restoreId) };
+  const isReset = (row: KeyedRow) => ruleOf(row).kind === 'RESET';
+  const dropped: KeyedRow[] = [];
+  for await (const { rows = [], ...rest } of merged(progress.step('Loading the store'))) {
+    dropped.push(...rows.filter(isReset));
+    yield { ...rest, rows: rows.filter((row) => !isReset(row)) };
+  }
+  const valuesOf = (key: string) =>
+    dropped.filter((row) => row.key === key).map(({ value }) => tryParseJson(value));
+  yield { rows: resetRows({ ...restore, valuesOf }) };
 }
 
 /** Returns the backup with the entries and records of `replaced` that outlast a restore. */
@@ -106,8 +113,8 @@ function idOf({ space, key }: KeyedRow): string {
   return `${space}\0${key}`;
 }
 
-function resetRows(restoreId: string): KeyedRow[] {
+function resetRows(restore: Restore): KeyedRow[] {
   return Object.entries(siteRules).flatMap(([key, rule]) =>
-    rule.kind === 'RESET' ? newRow(siteSpace, key, rule.valueFor(restoreId), { ifVersion: null }) : [],
+    rule.kind === 'RESET' ? newRow(siteSpace, key, rule.valueFor(restore), { ifVersion: null }) : [],
   );
 }

@@ -3,7 +3,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readFile, rmdir, writeFile } from 'node:fs/promises';
+import { appendFile, readFile, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { z } from 'zod';
@@ -11,6 +11,7 @@ import { messageOf } from '../../../shared/errors.js';
 import { withStagedFile } from '../../../shared/files/replace-file.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import type { Secret } from '../../../shared/trust/secret.js';
+import { newRow } from '../store/keyed-rows.js';
 import { type SiteKey, siteSpace } from '../store/keyed-store.js';
 import { prepareDataDir } from '../store/local/data-dir.js';
 import type { OpenOptions } from '../store/local/open.js';
@@ -72,6 +73,8 @@ export class StoreExistsError extends StartError {
 }
 
 interface PendingRestore extends RestoreRequest {
+  /** Unix milliseconds. */
+  readonly at: number;
   readonly snapshot: SnapshotFile;
   readonly progress: Progress;
 }
@@ -88,7 +91,12 @@ export async function loadPendingRestore(
 ): Promise<Restored | undefined> {
   try {
     const snapshot = new SnapshotFile(join(folder, pendingFiles.snapshot));
-    const restore: PendingRestore = { ...(await readRequest(folder)), snapshot, progress };
+    const restore: PendingRestore = {
+      ...(await readRequest(folder)),
+      at: target.clock.now(),
+      snapshot,
+      progress,
+    };
     const { id } = restore;
     await installStores(target.dataDir);
     if (restoreIdIn(target.dataDir) === id) return undefined;
@@ -129,6 +137,13 @@ export async function mergeIntoSnapshot(
   });
 }
 
+/** Adds a restore's ID to a snapshot that is loaded under another ID, so that the store's lineage has both. */
+export async function addRestoreId(path: string, id: string): Promise<void> {
+  const rows = [newRow(siteSpace, restoreIdKey, id, { ifVersion: null })];
+  // The parser skips the earlier last line.
+  await writeSnapshot(Readable.from([{ rows }]), (bytes) => appendFile(path, bytes));
+}
+
 async function readRequest(folder: string): Promise<RestoreRequest> {
   const text = await readFile(join(folder, pendingFiles.request), 'utf8');
   const request = requestSchema.safeParse(JSON.parse(text)).data;
@@ -141,14 +156,15 @@ function assertForced({ force }: RestoreRequest, store: string): void {
 }
 
 /** Returns the new store's content. */
-function sourceOf({ id, snapshot, revocations, progress }: PendingRestore, old?: StoreReader): ImportSource {
+function sourceOf(restore: PendingRestore, old?: StoreReader): ImportSource {
+  const { snapshot, revocations, progress } = restore;
   const replaced: StoreReader[] = [];
   if (revocations !== undefined) replaced.push(() => Readable.from([revocations]));
   if (old !== undefined) replaced.push(old);
   const logId = randomUUID();
   return {
     logId,
-    batches: mergeForRestore((report) => snapshot.read(report), replaced, id, progress),
+    batches: mergeForRestore((report) => snapshot.read(report), replaced, restore, progress),
     // A webhook without a cursor starts at the end of the log.
     webhooks: new Map(),
     head: () => {

@@ -2,6 +2,7 @@
 
 import type { z } from 'zod';
 import { tryParseJson } from '../../../shared/json.js';
+import type { SiteKey } from '../store/keyed-store.js';
 
 /** A change to a name's binding. */
 export interface NameChange {
@@ -11,12 +12,21 @@ export interface NameChange {
   readonly concernsRetirement: boolean;
 }
 
+/** The restore for which a value is reset. */
+export interface Restore {
+  readonly id: string;
+  /** Unix milliseconds. */
+  readonly at: number;
+  /** Returns the backup's values for a key that is reset. */
+  valuesOf(key: SiteKey): unknown[];
+}
+
 /** The functions take stored values as JSON text, and validate them with the schema. */
 export type SpaceRule = { readonly schema: z.ZodType } & (
   | { readonly kind: 'FROM_BACKUP' }
   | { readonly kind: 'FOLLOWS_NAME'; changeOf(json: string): NameChange | undefined }
   | { readonly kind: 'MERGED'; merge(backup: string | undefined, replaced: string): unknown }
-  | { readonly kind: 'RESET'; valueFor(restoreId: string): unknown }
+  | { readonly kind: 'RESET'; valueFor(restore: Restore): unknown }
 );
 
 /** Takes the backup's entries, and drops those of the replaced store. */
@@ -57,7 +67,7 @@ export function merged<T>(schema: z.ZodType<T>, combine: (backup: T, replaced: T
 }
 
 /** For an entry of the space `site` that every restore writes. */
-export function reset<T>(schema: z.ZodType<T>, valueFor: (restoreId: string) => T): SpaceRule {
+export function reset<T>(schema: z.ZodType<T>, valueFor: (restore: Restore) => T): SpaceRule {
   return { kind: 'RESET', schema, valueFor };
 }
 

@@ -1,6 +1,7 @@
 // Declares the schema and the restore rule of everything in the keyed store. The store's type accepts writes only to
 // a `SpaceName` or a `SiteKey`, and these tables compile only with a row for each.
 
+import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { changeSchema } from '../changes/change.js';
 import { scopePageSchema } from '../changes/change-store.js';
@@ -14,8 +15,10 @@ import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';
 import { tokenTimesSchema } from '../identity/bindings/token-uses.js';
 import { issuedTokenSchema } from '../identity/tokens/issued-tokens.js';
 import { approvalsSchema, laterApprovals } from '../model/ca-approvals.js';
+import { lineageOf, lineageSchema } from '../model/lineage.js';
 import { noLogId } from '../model/restored.js';
 import { announcedSchema } from '../monitoring/problems/announcer.js';
+import { lastBackupSchema } from '../monitoring/problems/backup-probe.js';
 import { revocationSchema } from '../operator/revocations.js';
 import type { KeyedRow } from '../store/keyed-rows.js';
 import { type SiteKey, type SpaceName, siteSpace } from '../store/keyed-store.js';
@@ -53,10 +56,17 @@ export const siteRules: Readonly<Record<SiteKey, SpaceRule>> = {
   'digest-key': fromBackup(z.string()),
   // A store without this entry would be open.
   enrolment: reset(enrolmentSchema, () => ({ logId: noLogId })),
+  // The backup holds all of the restored store.
+  'last-backup': reset(lastBackupSchema, ({ at }) => ({ at })),
+  lineage: reset(lineageSchema, ({ id, valuesOf }) => {
+    const [lineage] = valuesOf('lineage');
+    const [enrolment] = valuesOf('enrolment');
+    return lineageOf({ lineage, enrolment, restoreIds: [...valuesOf('restore'), id] }, randomUUID());
+  }),
   // The announced problems must agree with the backup's events.
   problems: fromBackup(announcedSchema),
   'pruned-tokens': fromBackup(tokenTimesSchema),
-  restore: reset(z.string(), (restoreId) => restoreId),
+  restore: reset(z.string(), ({ id }) => id),
   // The history names the old log, so the site asks for another publication.
   revisions: fromBackup(historySchema),
   'write-probe': fromBackup(z.string()),

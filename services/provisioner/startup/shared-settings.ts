@@ -27,6 +27,8 @@ const plainSettings = [
   'restart_splay',
   'max_inventory',
   'node_keys',
+  'empty_store',
+  'backup_within',
   'server_jwt_validity',
   'upgrades_repository',
   'upgrades_optional',

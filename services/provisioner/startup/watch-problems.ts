@@ -10,6 +10,7 @@ import { type IssuedTokens, maxIssuedTokens } from '../identity/tokens/issued-to
 import type { EventSink } from '../model/event.js';
 import { partitionCount } from '../model/partition.js';
 import { ProblemAnnouncer } from '../monitoring/problems/announcer.js';
+import type { BackupProbe } from '../monitoring/problems/backup-probe.js';
 import type { ExpiryProbe } from '../monitoring/problems/expiry-probe.js';
 import { type SizeLimit, sizeLimits } from '../monitoring/problems/size-limits.js';
 import type { StoreProbe } from '../monitoring/problems/store-probe.js';
@@ -18,6 +19,7 @@ import type { Webhooks } from '../monitoring/webhooks/webhooks.js';
 import type { Revocations } from '../operator/revocations.js';
 import type { HealthCache } from '../selection/health-cache.js';
 import { StoreError } from '../store/log-store.js';
+import type { StoredLineage } from '../store/stored-lineage.js';
 import type { PresenceProbe } from '../transport/presence.js';
 import type { OpenCluster } from './open-cluster.js';
 import type { Trust } from './trust.js';
@@ -37,6 +39,8 @@ export interface ProblemContext {
   readonly provisioner: WatchedProvisioner;
   readonly expiries: ExpiryProbe;
   readonly storeProbe: StoreProbe;
+  readonly backups: BackupProbe;
+  readonly lineage: StoredLineage;
   readonly webhooks: Webhooks;
   readonly cluster: OpenCluster;
   readonly trust: Trust;
@@ -72,6 +76,9 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
     void every(15_000, () => expiries.readDiscoveries(overview.status().discoveries, tls.files.current));
   void every(5_000, () => expiries.readFiles(files, log));
   void every(2_000, () => storeProbe.poll());
+  void every(5_000, () => context.backups.poll());
+  // A member must have a replaced database's lineage before its second heartbeat, or its peers take it for another site.
+  void every(1_000, () => context.lineage.sync());
   void every(15_000, () => provisioner.rolloutSite.presence.poll());
   void every(60_000, () => provisioner.issuedTokens.count());
   // The metrics and the problems cannot wait for this.

@@ -25,6 +25,8 @@ export type SiteKey =
   | 'approved-cas'
   | 'digest-key'
   | 'enrolment'
+  | 'last-backup'
+  | 'lineage'
   | 'problems'
   | 'pruned-tokens'
   | 'restore'

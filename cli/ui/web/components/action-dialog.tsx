@@ -11,13 +11,15 @@ import { Prose } from './basics.js';
 
 interface ActionDialogProps {
   readonly prompt: Prompt;
+  /** The site's name and address, once they are known. */
+  readonly site: string | undefined;
   readonly paused: boolean;
   /** Receives the result of a successful action, or a refusal that arrives after the dialog was closed. */
   readonly onDone: (message: string) => void;
   readonly onClose: () => void;
 }
 
-export function ActionDialog({ prompt, paused, onDone, onClose }: ActionDialogProps): JSX.Element {
+export function ActionDialog({ prompt, site, paused, onDone, onClose }: ActionDialogProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [error, setError] = useState('');
   const [busy, setBusy] = useState(false);
@@ -56,6 +58,11 @@ export function ActionDialog({ prompt, paused, onDone, onClose }: ActionDialogPr
         <p class="muted">
           <Prose text={prompt.effect} />
         </p>
+        {site && (
+          <p>
+            At site <strong>{site}</strong>
+          </p>
+        )}
         {paused && prompt.whilePaused && <p class="banner warning">{prompt.whilePaused}</p>}
         {prompt.details}
         <Fields request={prompt.request} />

@@ -41,8 +41,10 @@ export function IdentitiesPage({ query, hasNodeKeys, onAction }: IdentitiesPageP
           {data.enrolmentClosed && (
             <div class="banner bad">
               <p>
-                <strong>Enrolment is closed</strong> after a restore or a failover, so no new machine can take
-                a name.
+                <strong>Enrolment is closed</strong>{' '}
+                {data.storeIsNew
+                  ? 'because the store is new. If this site has had nodes, restore its backup instead of opening it.'
+                  : 'after a restore or a failover, so no new machine can take a name.'}
               </p>
               <div class="buttons">
                 <Action prompt={openEnrolmentPrompt} onAction={onAction} />

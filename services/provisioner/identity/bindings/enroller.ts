@@ -14,6 +14,7 @@ import {
   accessOf,
   type Binding,
   type BindingChange,
+  enrolmentClosures,
   isSettled,
   keyMismatch,
   type Machine,
@@ -292,7 +293,7 @@ export class Enroller implements RunBindings {
       throw reject('APPROVAL_REQUIRED', `the node key ${node.nodeKey} waits for an operator's approval`);
     await verifyStore();
     if (!(await enrolmentSwitch.allows()))
-      throw reject('ENROLMENT_CLOSED', 'enrolment is closed after a restore or a failover of the store');
+      throw reject('ENROLMENT_CLOSED', enrolmentClosures[enrolmentSwitch.closure ?? 'RESTORED']);
     if (!(await spendUse(store, claims, node))) throw exhausted();
   }
 }

@@ -32,3 +32,19 @@ test('a new process finds enrolment closed, and sees another member open it', as
   await clock.advance(5_000);
   expect(enrolmentSwitch.isClosed).toBe(false);
 });
+
+test('with empty_store closed, a new store enrols nobody until it is opened, and closes again if it is lost', async () => {
+  const keys = await openNodeKeys({ closesEmptyStore: true });
+  const { enroller, enrolmentSwitch, store, token } = keys;
+  const valid = await token();
+  for (const _ of [1, 2])
+    expect(await enroller.enrol(machine('n1', 1), valid)).toMatchObject({ kind: 'DEFERRED' });
+  expect(enrolmentSwitch.closure).toBe('EMPTY');
+  expect(await store.count('bindings')).toBe(0);
+  expect([await enrolmentSwitch.open(), await enrolmentSwitch.open()]).toEqual([true, false]);
+  expect(await enroller.enrol(machine('n1', 1), valid)).toMatchObject({ kind: 'BOUND' });
+
+  await store.delete('site', 'enrolment', (await store.get('site', 'enrolment'))?.version ?? '');
+  expect(await enroller.enrol(machine('n2', 2), valid)).toMatchObject({ kind: 'DEFERRED' });
+  expect(enrolmentSwitch.closure).toBe('EMPTY');
+});

@@ -1,15 +1,19 @@
 // Closes enrolment if the keyed store may have gone back in time, and so may have lost bindings and spent uses. The
-// store names the event log that it belongs to, and the log gets a new ID after a restore or a failover.
+// store names the event log that it belongs to, and the log gets a new ID after a restore or a failover. A lost
+// store looks like a new one, so a site can also require that an empty store is opened once.
 
 import { z } from 'zod';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { EnrolmentClosure } from '../../model/binding.js';
 import { isRestoredSince, noLogId } from '../../model/restored.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 
 export interface EnrolmentSwitchOptions {
   readonly store: KeyedStore;
   readonly logId: () => string;
+  /** If false, the first enrolment opens an empty store. */
+  readonly closesEmptyStore?: boolean | undefined;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'warn'>;
 }
@@ -22,11 +26,19 @@ const key = 'enrolment';
 /** Another member may open enrolment. */
 const refreshMs = 5_000;
 
+const warnings: Readonly<Record<EnrolmentClosure, string>> = {
+  EMPTY:
+    'no node can enrol, because the store is new; if it replaces a lost one, run "slipway restore", and otherwise "slipway identity open"',
+  RESTORED:
+    'no new node can enrol, because the store was restored or failed over and may have lost bindings; check them, then run "slipway identity open"',
+};
+
 export class EnrolmentSwitch {
   readonly #options: EnrolmentSwitchOptions;
   /** The log that the store last named. Undefined until the first enrolment. */
   #openFor: string | undefined;
-  #hasWarned = false;
+  #isEmpty = false;
+  #warnedOf: EnrolmentClosure | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -34,9 +46,14 @@ export class EnrolmentSwitch {
     this.#options = options;
   }
 
-  /** As of the last read of the store. */
+  /** Why enrolment is closed, as of the last read of the store. Undefined if it is open. */
+  get closure(): EnrolmentClosure | undefined {
+    if (this.#isEmpty && this.#options.closesEmptyStore) return 'EMPTY';
+    return isRestoredSince(this.#openFor, this.#options.logId()) ? 'RESTORED' : undefined;
+  }
+
   get isClosed(): boolean {
-    return isRestoredSince(this.#openFor, this.#options.logId());
+    return this.closure !== undefined;
   }
 
   /** Keeps {@link isClosed} current until {@link stop}. */
@@ -51,10 +68,10 @@ export class EnrolmentSwitch {
     this.#timer?.cancel();
   }
 
-  /** Returns true if a new node may enrol. The first enrolment opens an empty store. @throws the store's error */
+  /** Returns true if a new node may enrol. @throws the store's error */
   async allows(): Promise<boolean> {
     // A process that has seen the entry writes it back, so that a restore of an empty store is noticed.
-    while ((await this.#read()) === undefined)
+    while ((await this.#read()) === undefined && !this.#options.closesEmptyStore)
       await this.#write(this.#openFor ?? this.#options.logId(), null);
     return !this.isClosed;
   }
@@ -75,13 +92,11 @@ export class EnrolmentSwitch {
     const { store, log } = this.#options;
     const entry = await store.get(space, key);
     if (entry !== undefined) this.#openFor = enrolmentSchema.parse(entry.value).logId;
-    if (this.isClosed && !this.#hasWarned) {
-      log.warn(
-        { event: 'enrolment_closed' },
-        'no new node can enrol, because the store was restored or failed over and may have lost bindings; check them, then run "slipway identity open"',
-      );
-    }
-    this.#hasWarned = this.isClosed;
+    this.#isEmpty = entry === undefined;
+    const { closure } = this;
+    if (closure !== undefined && closure !== this.#warnedOf)
+      log.warn({ event: 'enrolment_closed' }, warnings[closure]);
+    this.#warnedOf = closure;
     return entry?.version;
   }
 

@@ -3,17 +3,23 @@
 import type { Clock } from '../../../../shared/async/clock.js';
 import { accessOf, type NamePolicy, needsJwt, needsProof } from '../../model/binding.js';
 import { type NodeAgent, NodeCallError, type NodeDescription } from '../../model/node-agent.js';
+import type { CopyGuard } from '../../transport/sightings/copy-guard.js';
 import type { Bindings } from './bindings.js';
 
 export interface GuardOptions extends NamePolicy {
   readonly bindings: Pick<Bindings, 'get' | 'holds'>;
+  readonly copyGuard?: Pick<CopyGuard, 'assertCleared'> | undefined;
   readonly clock: Clock;
 }
 
 /** Replaces the client's `identify` with one that applies the name's binding, and returns the client. */
 export function guarded(agent: NodeAgent, options: GuardOptions): NodeAgent {
   const identify = agent.identify.bind(agent);
-  agent.identify = async (limits) => withAccess(await identify(limits), options);
+  agent.identify = async (limits) => {
+    // Every conversation with a node begins with this call, and one that has begun may finish.
+    await options.copyGuard?.assertCleared(limits.signal);
+    return withAccess(await identify(limits), options);
+  };
   return agent;
 }
 

@@ -26,6 +26,7 @@ export interface NodeKeysOptions {
   /** Undefined if nodes need no token. */
   readonly tokenRevocations?: TokenRevocations | undefined;
   readonly mode: NodeKeysMode;
+  readonly closesEmptyStore?: boolean;
   readonly tpms?: EnrollerOptions['tpms'];
   readonly joinRules?: EnrollerOptions['joinRules'];
   readonly store: KeyedStore;
@@ -41,6 +42,12 @@ export interface NodeKeysOptions {
   readonly metrics: Metrics;
   readonly clock: Clock;
   readonly log: Logger;
+}
+
+interface NodeKeysStatus {
+  readonly mode: string;
+  readonly enrolmentClosed: boolean;
+  readonly storeIsNew?: true;
 }
 
 const pruneIntervalMs = 3_600_000;
@@ -114,10 +121,10 @@ export class NodeKeys {
   }
 
   /** Returns undefined if node_keys is off. */
-  status(): { readonly mode: string; readonly enrolmentClosed: boolean } | undefined {
-    return this.mode === 'off'
-      ? undefined
-      : { mode: this.mode, enrolmentClosed: this.enrolmentSwitch.isClosed };
+  status(): NodeKeysStatus | undefined {
+    if (this.mode === 'off') return undefined;
+    const { closure, isClosed } = this.enrolmentSwitch;
+    return { mode: this.mode, enrolmentClosed: isClosed, ...(closure === 'EMPTY' && { storeIsNew: true }) };
   }
 
   start(): void {

@@ -32,6 +32,14 @@ export const problemKinds = {
     'CRITICAL',
     'Check the bindings and the certificate names in the profiles, then run `slipway identity open`.',
   ],
+  ORIGINAL_RUNNING: [
+    'CRITICAL',
+    'Stop this copy. If it is to replace the original, stop the original instead, and then restart this provisioner.',
+  ],
+  BACKUP_OVERDUE: [
+    'WARNING',
+    'Run `slipway backup` while the provisioner is running, and schedule it. If you back up the store with other tools, set `backup_within: 0s`.',
+  ],
   LEASE_LAPSED: ['CRITICAL', "Check the member's load and its connection to the database."],
   MEMBER_DOWN: ['WARNING', 'Start the member or check its log. `slipway cluster` has the details.'],
   MEMBERS_DIFFER: ['WARNING', 'Give all members the same settings and files.'],

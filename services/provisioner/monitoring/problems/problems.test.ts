@@ -35,7 +35,8 @@ test.each([
     'WARNING',
     { profiles: { status: {}, secretProblems: [{ name: 'db', message: 'db is empty' }] } },
   ],
-  ['ENROLMENT_CLOSED', 'CRITICAL', { isEnrolmentClosed: true }],
+  ['ENROLMENT_CLOSED', 'CRITICAL', { enrolmentClosure: 'RESTORED' }],
+  ['BACKUP_OVERDUE', 'WARNING', { backups: { whyOverdue: 'no backup' } }],
   ['ROLLOUT_UNRESOLVED', 'WARNING', { rollouts: [{ id: 'r1', needsFollowUp: true }, { id: 'r2' }] }],
   ['MEMBER_DOWN', 'WARNING', { membership: membership('DOWN') }],
   [

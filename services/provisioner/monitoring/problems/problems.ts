@@ -11,8 +11,10 @@ import type { ProfileSource } from '../../configuration/profiles/profile-source.
 import type { Breaker } from '../../fleet/breaker.js';
 import type { EventStore } from '../../history/events/log/event-store.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
+import { type EnrolmentClosure, enrolmentClosures } from '../../model/binding.js';
 import type { SiteProblem } from '../../model/problem.js';
 import type { DatabaseHealth } from '../../store/database-health.js';
+import type { CopyGuard } from '../../transport/sightings/copy-guard.js';
 import type { Sightings } from '../../transport/sightings/sightings.js';
 import type { CredentialState, StaleFile } from '../status/credentials.js';
 import type { Webhooks } from '../webhooks/webhooks.js';
@@ -24,6 +26,8 @@ export interface PolledSources {
   readonly expiries?: { readonly validities: readonly Validity[]; readonly invalid: readonly StaleFile[] };
   readonly storeProbe?: { readonly error: string | undefined };
   readonly peerSettings?: Pick<PeerSettings, 'differences'>;
+  readonly backups?: { readonly whyOverdue: string | undefined };
+  readonly copyGuard?: Pick<CopyGuard, 'whyHalted' | 'isChecking'>;
   readonly sizes?: readonly SizeLimit[];
   readonly webhooks?: Pick<Webhooks, 'all'>;
   readonly rollouts?: readonly {
@@ -38,7 +42,7 @@ export interface ProblemSources extends PolledSources {
   readonly certificate: Pick<TlsFiles, 'current' | 'expiryMessage'> | undefined;
   readonly credentials: readonly CredentialState[];
   readonly nodes: Readonly<Record<'EXPIRING' | 'EXPIRED', number>>;
-  readonly isEnrolmentClosed: boolean;
+  readonly enrolmentClosure: EnrolmentClosure | undefined;
   readonly sightings: Pick<Sightings, 'disconnectedReason' | 'statuses'>;
   readonly eventLog: Pick<EventStore, 'status'>;
   readonly records: Pick<NodeRecords, 'writeError'>;
@@ -64,6 +68,11 @@ const applyBeforeOpening = {
     'Check the bindings, publish the latest profiles with `slipway apply`, then run `slipway identity open`.',
 };
 
+const restoreOrOpen = {
+  advice:
+    'If this site has had nodes, its store is lost: stop the site, and run `slipway restore FILE DIR --force` with the latest backup. If the site is new, run `slipway identity open`.',
+};
+
 /** A webhook's retries cover a shorter outage. */
 const maxWebhookLagMs = 5 * 60_000;
 
@@ -72,18 +81,23 @@ const sizePercents = { WARNING: 80, URGENT: 95 } as const;
 
 /** Returns the problems that this process sees, at most one for each kind and subject. */
 export function findProblems(sources: ProblemSources, now: number): FoundProblem[] {
-  const { certificate, database, membership, sightings } = sources;
+  const { certificate, database, membership } = sources;
   const outage =
     database?.outage === undefined ? undefined : `the database is unavailable: ${database.outage}`;
+  const whyHalted = sources.copyGuard?.whyHalted;
+  // The other problems of a halted copy follow from this one, or invite changes that it must not make.
+  if (whyHalted !== undefined) return problem('ORIGINAL_RUNNING', 'store', whyHalted, blocking);
   const all = [
     ...problem('CREDENTIAL_EXPIRY', 'tls.cert', certificate?.expiryMessage, blocking),
     ...problem('STORE_UNWRITABLE', 'database', outage, blocking),
     ...problem('LEASE_LAPSED', 'cluster', !outage && membership?.suspendedReason, blocking),
-    ...problem('DISCOVERY_UNREACHABLE', 'discovery', sightings.disconnectedReason, blocking),
+    ...discoveryProblems(sources),
     ...storeProblems(sources),
     ...credentialProblems(sources, now),
     ...nodeProblems(sources),
+    ...enrolmentProblems(sources),
     ...provisioningProblems(sources),
+    ...problem('BACKUP_OVERDUE', 'store', sources.backups?.whyOverdue),
     ...secretProblems(sources),
     ...peerProblems(sources),
     ...settingsProblems(sources),
@@ -99,6 +113,17 @@ export function readinessOf(problems: readonly FoundProblem[]): Readiness {
   const why = problems.find((each) => each.blocksReadiness)?.message;
   if (why !== undefined) return { ready: false, why };
   return { ready: true, warning: problems.map((each) => each.message).join('; ') || undefined };
+}
+
+function discoveryProblems({ sightings, copyGuard }: ProblemSources): FoundProblem[] {
+  const why = sightings.disconnectedReason;
+  if (!copyGuard?.isChecking) return problem('DISCOVERY_UNREACHABLE', 'discovery', why, blocking);
+  const message =
+    'discovery is not watched yet: the restored provisioner is checking that its original has stopped';
+  return problem('DISCOVERY_UNREACHABLE', 'discovery', message, {
+    ...blocking,
+    advice: 'Wait up to 15 seconds.',
+  });
 }
 
 /** The stores share a disk or a database, so their failures are one problem. */
@@ -179,11 +204,17 @@ function nodeProblems({ nodes: { EXPIRED, EXPIRING }, membership }: ProblemSourc
   ];
 }
 
+function enrolmentProblems({ enrolmentClosure: closure, profiles }: ProblemSources): FoundProblem[] {
+  if (closure === undefined) return [];
+  const afterRestore = profiles?.status.publication?.isRestored ? applyBeforeOpening : {};
+  const advice = closure === 'EMPTY' ? restoreOrOpen : afterRestore;
+  return problem('ENROLMENT_CLOSED', 'enrolment', enrolmentClosures[closure], advice);
+}
+
 function provisioningProblems(sources: ProblemSources): FoundProblem[] {
   const { open, reason } = sources.breaker.status;
   const invalid = sources.profiles?.status.problem;
-  const { whyNone, isRestored } = sources.profiles?.status.publication ?? {};
-  const closed = sources.isEnrolmentClosed && 'enrolment is closed after a restore or a failover';
+  const whyNone = sources.profiles?.status.publication?.whyNone;
   return [
     // The error can quote a secret in a template, and problems reach chat, the store and /readyz.
     ...problem(
@@ -193,7 +224,6 @@ function provisioningProblems(sources: ProblemSources): FoundProblem[] {
     ),
     ...problem('NO_REVISION', 'profiles', whyNone && `new machines wait: ${noRevisionMessage(whyNone)}`),
     ...problem('HELPER_FAILING', 'helper', open && `the helper fails for every node: ${reason}`),
-    ...problem('ENROLMENT_CLOSED', 'enrolment', closed, isRestored ? applyBeforeOpening : {}),
     ...(sources.rollouts ?? []).flatMap(({ id, needsFollowUp, servesFailedProfile, advice }) => {
       const message = servesFailedProfile
         ? `new machines still receive the profile with which rollout ${id} failed`

@@ -24,6 +24,7 @@ import type { DatabaseHealth } from '../../store/database-health.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { NodeRecordStore } from '../../store/node-record-store.js';
 import type { PauseStore } from '../../store/pause-store.js';
+import type { CopyGuard } from '../../transport/sightings/copy-guard.js';
 import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
 import type { ConnectDiscovery } from '../../transport/sightings/watch.js';
 import type { Planner } from '../../updates/plan/planner.js';
@@ -47,6 +48,7 @@ export interface Dependencies {
   readonly recordStore: NodeRecordStore;
   readonly keyedStore: KeyedStore;
   readonly recordedEvents: RecordedEventSource;
+  readonly copyGuard?: CopyGuard;
   /** Set in a cluster. Without it, this provisioner is responsible for every node. */
   readonly membership?: Membership | undefined;
   /** Asks the cluster's other members for their nodes. */

@@ -45,7 +45,7 @@ export function createStatus(
         certificate: tls?.files,
         credentials: credentials(),
         nodes: nodeMetrics.alarms(),
-        isEnrolmentClosed: nodeKeys.enrolmentSwitch.isClosed,
+        enrolmentClosure: nodeKeys.enrolmentSwitch.closure,
       },
       clock.now(),
     );

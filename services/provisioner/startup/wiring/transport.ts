@@ -36,7 +36,7 @@ export interface Network {
 /** Builds the connections without opening them. `onEvent` receives discovery's events. */
 export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEvent) => void): Network {
   const { config, overrides, instance, trust, staleness, meters, metrics, clock, random, log } = base;
-  const { events, onReadinessChange } = base;
+  const { events, copyGuard, onReadinessChange } = base;
   const credentials = discoveryCredentials(trust, clock);
   const watches = () => sightings.statuses;
   const refusals = new SiteRefusals({
@@ -49,6 +49,7 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
   });
   const nodeKeys = new NodeKeys({
     mode: config.node_keys,
+    closesEmptyStore: config.empty_store === 'closed',
     tpms: trust.tpms,
     joinRules: trust.joinRules,
     tokenRevocations: trust.tokenRevocations,
@@ -70,6 +71,7 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
   });
   const sightings: Sightings = new Sightings({
     bindings: nodeKeys.publisher,
+    copyGuard,
     discoveries: config.discovery,
     components: config.lifecycle_component,
     connect:
@@ -81,7 +83,7 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
     log,
   });
   const tunnels = new Tunnels({
-    instances: watches,
+    instances: () => (copyGuard?.isCleared === false ? [] : watches()),
     credentials: discoveryCredentials(trust, clock),
     // Shorter than the timeout, so that the error names the cause.
     reconnectWaitMs: config.identify_timeout * 0.75,
@@ -108,7 +110,7 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
     onAddressRefused: (identity, ip, message) => refusals.addressRefused(identity, ip, message),
   };
   const { mode, tpms, joinRules, bindings } = nodeKeys;
-  const guard = { mode, tpms, joinRules, bindings, clock };
+  const guard = { mode, tpms, joinRules, bindings, copyGuard, clock };
   const connect = overrides.dial ?? createDialer(dialing);
   const contact = overrides.firstContact ?? createFirstContact(dialing);
   const dial: Dial = (node) => guarded(connect(node), guard);

@@ -18,8 +18,9 @@ import {
 } from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { callUnary } from '../../../../shared/grpc/client/call.js';
 import { fromServiceError, type RpcError } from '../../../../shared/grpc/errors.js';
-import { toDuration } from '../../../../shared/grpc/time.js';
+import { fromDuration, toDuration, toTimestamp } from '../../../../shared/grpc/time.js';
 import type { AcknowledgedCheckIn } from '../../../../shared/model/check-in.js';
+import type { Heartbeat, HeartbeatReply } from '../../../../shared/model/heartbeat.js';
 import type { SiteCas } from '../../../../shared/tls/site-cas.js';
 import type { RevocationKind } from '../../model/revocation.js';
 import { instanceChannelOptions } from './instance-channel.js';
@@ -34,6 +35,7 @@ export interface PublishedBinding extends Omit<NameBinding, 'rebindableFor' | 'e
 }
 
 const setBindingsTimeoutMs = 10_000;
+const heartbeatTimeoutMs = 5_000;
 
 export class DiscoveryClient {
   readonly #bindings: BindingServiceClient;
@@ -111,6 +113,21 @@ export class DiscoveryClient {
     if (kind === 'operators')
       await callUnary(client.addRevokedKeys.bind(client), { keyHashes: hashes }, { timeoutMs });
     else await callUnary(client.addRevokedTokens.bind(client), { fingerprints: hashes }, { timeoutMs });
+  }
+
+  /** @throws RpcError; the signal's reason */
+  async sendHeartbeat(own: Heartbeat, signal: AbortSignal): Promise<HeartbeatReply> {
+    const request = { ...own, startedAt: toTimestamp(own.startedAt), lineage: [...own.lineage] };
+    const { others, uptime } = await callUnary(this.#bindings.sendHeartbeat.bind(this.#bindings), request, {
+      timeoutMs: heartbeatTimeoutMs,
+      signal,
+    });
+    return {
+      others: others.flatMap(({ heartbeat, ...rest }) =>
+        heartbeat ? { ...heartbeat, ...rest, startedAt: heartbeat.startedAt?.getTime() ?? 0 } : [],
+      ),
+      uptimeMs: fromDuration(uptime),
+    };
   }
 
   /** @throws RpcError */

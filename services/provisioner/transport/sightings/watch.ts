@@ -20,6 +20,7 @@ import { type AcknowledgedCheckIn, maxAcknowledgedCheckIns } from '../../../../s
 import type { NodeEvent } from '../../model/node-event.js';
 import type { RevocationKind } from '../../model/revocation.js';
 import { InvalidEventError, toNodeEvent } from './convert.js';
+import type { CopyGuard } from './copy-guard.js';
 import type { DiscoveryClient, PublishedBinding, WatchMessage } from './discovery-client.js';
 
 /**
@@ -40,7 +41,7 @@ export interface WatchListener {
 
 /** One connection to a discovery service. */
 export type DiscoveryConnection = Pick<DiscoveryClient, 'watch' | 'discover' | 'close'> &
-  Partial<Pick<DiscoveryClient, 'setBindings' | 'addRevocations' | 'acknowledge'>>;
+  Partial<Pick<DiscoveryClient, 'setBindings' | 'addRevocations' | 'acknowledge' | 'sendHeartbeat'>>;
 
 /** Keeps a discovery instance's copy of the bindings current. */
 export interface BindingFeed {
@@ -65,6 +66,7 @@ export interface WatchOptions {
   readonly connect: ConnectDiscovery;
   readonly listener: WatchListener;
   readonly bindings?: BindingFeed;
+  readonly copyGuard?: Pick<CopyGuard, 'admit' | 'halted' | 'whyHalted'> | undefined;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -158,7 +160,7 @@ export class Watch {
 
   /** Watches until it is stopped. Never rejects. */
   async run(): Promise<void> {
-    const { clock, random, discovery, listener } = this.#options;
+    const { clock, random, discovery, listener, copyGuard } = this.#options;
     const { signal } = this.#stop;
     for (let failures = 1; !signal.aborted; failures++) {
       const why = await this.#watchOnce();
@@ -175,6 +177,7 @@ export class Watch {
         failures = 1;
       }
       listener.lost(discovery, why, wasSynced, this.#address);
+      if (copyGuard?.halted.aborted) return;
       await sleep(clock, backoffMs(failures, reconnect, random), signal).catch(() => {});
     }
   }
@@ -241,16 +244,24 @@ export class Watch {
   async #watchOnce(): Promise<string> {
     // Each attempt has a new client, which has no leftover gRPC backoff.
     const client = this.#options.connect(this.#address, this.#options.discovery);
-    this.#client = client;
-    const { bindings } = this.#options;
+    const { bindings, copyGuard } = this.#options;
     const ended = new AbortController();
+    const end = () => ended.abort();
+    for (const signal of [this.#stop.signal, copyGuard?.halted])
+      signal?.addEventListener('abort', end, { signal: ended.signal });
     try {
+      const send = client.sendHeartbeat?.bind(client);
+      const whyNot = send && (await copyGuard?.admit((own) => send(own, ended.signal), ended.signal));
+      if (whyNot !== undefined) return whyNot;
+      // Revocations also use this connection, so a copy must not offer it.
+      this.#client = client;
       if (bindings?.isRequired) {
-        const why = await whyNoBindings(client, this.#stop.signal);
+        const why = await whyNoBindings(client, ended.signal);
         if (why !== undefined) return why;
       }
       bindings?.start(async (entries) => await client.setBindings?.(entries, ended.signal), ended.signal);
-      return await this.#follow(client);
+      const why = await this.#follow(client, ended.signal);
+      return copyGuard?.whyHalted ?? why;
     } finally {
       ended.abort();
       this.#client = undefined;
@@ -259,10 +270,10 @@ export class Watch {
     }
   }
 
-  #follow(client: DiscoveryConnection): Promise<string> {
+  async #follow(client: DiscoveryConnection, signal: AbortSignal): Promise<string> {
     const { clock, components } = this.#options;
-    const { signal } = this.#stop;
-    return new Promise((resolve) => {
+    if (signal.aborted) return 'the watch was stopped';
+    return await new Promise((resolve) => {
       let why: string | undefined;
       const request = { resume: this.#position, filter: { components: [...components], labels: {} } };
       const cancel = client.watch(

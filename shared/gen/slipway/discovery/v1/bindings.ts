@@ -16,6 +16,7 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
+import { Timestamp } from "../../../google/protobuf/timestamp.js";
 
 export const protobufPackage = "slipway.discovery.v1";
 
@@ -83,6 +84,38 @@ export interface GetSiteCasResponse {
   trusted: string[];
   /** The number of the last CA statement, or 0. Not set without the setting ca_statements. */
   caStatement?: number | undefined;
+}
+
+/** The request for SendHeartbeat. */
+export interface SendHeartbeatRequest {
+  /** The provisioner's instance ID, of 1 to 64 characters. */
+  provisioner: string;
+  /** When the provisioner started, by its own clock. */
+  startedAt:
+    | Date
+    | undefined;
+  /** The ID of its store, followed by that of each restore that led to the store. At most 64, of 1 to 64 characters each. */
+  lineage: string[];
+}
+
+/** The response for SendHeartbeat. */
+export interface SendHeartbeatResponse {
+  /** The other provisioners. At most 256. */
+  others: LiveProvisioner[];
+  /** How long this discovery instance has been running. */
+  uptime: Duration | undefined;
+}
+
+/** A provisioner that has recently sent a heartbeat. */
+export interface LiveProvisioner {
+  /** Its last heartbeat. */
+  heartbeat:
+    | SendHeartbeatRequest
+    | undefined;
+  /** The IP address from which that heartbeat came. */
+  address: string;
+  /** Increases with each of its heartbeats. */
+  sequence: number;
 }
 
 function createBaseSetBindingsRequest(): SetBindingsRequest {
@@ -620,6 +653,235 @@ export const GetSiteCasResponse: MessageFns<GetSiteCasResponse> = {
   },
 };
 
+function createBaseSendHeartbeatRequest(): SendHeartbeatRequest {
+  return { provisioner: "", startedAt: undefined, lineage: [] };
+}
+
+export const SendHeartbeatRequest: MessageFns<SendHeartbeatRequest> = {
+  encode(message: SendHeartbeatRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.provisioner !== undefined && message.provisioner !== "") {
+      writer.uint32(10).string(message.provisioner);
+    }
+    if (message.startedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.startedAt), writer.uint32(18).fork()).join();
+    }
+    for (const v of message.lineage ?? []) {
+      writer.uint32(26).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SendHeartbeatRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSendHeartbeatRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.provisioner = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.startedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.lineage.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SendHeartbeatRequest>): SendHeartbeatRequest {
+    return SendHeartbeatRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SendHeartbeatRequest>): SendHeartbeatRequest {
+    const message = createBaseSendHeartbeatRequest();
+    message.provisioner = object.provisioner ?? "";
+    message.startedAt = object.startedAt ?? undefined;
+    message.lineage = object.lineage?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseSendHeartbeatResponse(): SendHeartbeatResponse {
+  return { others: [], uptime: undefined };
+}
+
+export const SendHeartbeatResponse: MessageFns<SendHeartbeatResponse> = {
+  encode(message: SendHeartbeatResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.others ?? []) {
+      LiveProvisioner.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.uptime !== undefined) {
+      Duration.encode(message.uptime, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SendHeartbeatResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSendHeartbeatResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.others.push(LiveProvisioner.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.uptime = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SendHeartbeatResponse>): SendHeartbeatResponse {
+    return SendHeartbeatResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SendHeartbeatResponse>): SendHeartbeatResponse {
+    const message = createBaseSendHeartbeatResponse();
+    message.others = object.others?.map((e) => LiveProvisioner.fromPartial(e)) || [];
+    message.uptime = (object.uptime !== undefined && object.uptime !== null)
+      ? Duration.fromPartial(object.uptime)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseLiveProvisioner(): LiveProvisioner {
+  return { heartbeat: undefined, address: "", sequence: 0 };
+}
+
+export const LiveProvisioner: MessageFns<LiveProvisioner> = {
+  encode(message: LiveProvisioner, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.heartbeat !== undefined) {
+      SendHeartbeatRequest.encode(message.heartbeat, writer.uint32(10).fork()).join();
+    }
+    if (message.address !== undefined && message.address !== "") {
+      writer.uint32(18).string(message.address);
+    }
+    if (message.sequence !== undefined && message.sequence !== 0) {
+      writer.uint32(24).uint32(message.sequence);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LiveProvisioner {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLiveProvisioner();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.heartbeat = SendHeartbeatRequest.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.sequence = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<LiveProvisioner>): LiveProvisioner {
+    return LiveProvisioner.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<LiveProvisioner>): LiveProvisioner {
+    const message = createBaseLiveProvisioner();
+    message.heartbeat = (object.heartbeat !== undefined && object.heartbeat !== null)
+      ? SendHeartbeatRequest.fromPartial(object.heartbeat)
+      : undefined;
+    message.address = object.address ?? "";
+    message.sequence = object.sequence ?? 0;
+    return message;
+  },
+};
+
 /** Served by discovery on its API port. */
 export type BindingServiceService = typeof BindingServiceService;
 export const BindingServiceService = {
@@ -676,6 +938,20 @@ export const BindingServiceService = {
     responseSerialize: (value: GetSiteCasResponse): Buffer => Buffer.from(GetSiteCasResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetSiteCasResponse => GetSiteCasResponse.decode(value),
   },
+  /**
+   * Records that a provisioner is alive, and lists the others, so that a restored copy can detect its original. An entry
+   * expires after 10 seconds. Requires the provisioner role.
+   */
+  sendHeartbeat: {
+    path: "/slipway.discovery.v1.BindingService/SendHeartbeat" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SendHeartbeatRequest): Buffer => Buffer.from(SendHeartbeatRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SendHeartbeatRequest => SendHeartbeatRequest.decode(value),
+    responseSerialize: (value: SendHeartbeatResponse): Buffer =>
+      Buffer.from(SendHeartbeatResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SendHeartbeatResponse => SendHeartbeatResponse.decode(value),
+  },
 } as const;
 
 export interface BindingServiceServer extends UntypedServiceImplementation {
@@ -696,6 +972,11 @@ export interface BindingServiceServer extends UntypedServiceImplementation {
   addRevokedTokens: handleUnaryCall<AddRevokedTokensRequest, AddRevokedTokensResponse>;
   /** Returns the site CAs that this instance has loaded. Requires the provisioner role. */
   getSiteCas: handleUnaryCall<GetSiteCasRequest, GetSiteCasResponse>;
+  /**
+   * Records that a provisioner is alive, and lists the others, so that a restored copy can detect its original. An entry
+   * expires after 10 seconds. Requires the provisioner role.
+   */
+  sendHeartbeat: handleUnaryCall<SendHeartbeatRequest, SendHeartbeatResponse>;
 }
 
 export interface BindingServiceClient extends Client {
@@ -772,6 +1053,25 @@ export interface BindingServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetSiteCasResponse) => void,
   ): ClientUnaryCall;
+  /**
+   * Records that a provisioner is alive, and lists the others, so that a restored copy can detect its original. An entry
+   * expires after 10 seconds. Requires the provisioner role.
+   */
+  sendHeartbeat(
+    request: SendHeartbeatRequest,
+    callback: (error: ServiceError | null, response: SendHeartbeatResponse) => void,
+  ): ClientUnaryCall;
+  sendHeartbeat(
+    request: SendHeartbeatRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SendHeartbeatResponse) => void,
+  ): ClientUnaryCall;
+  sendHeartbeat(
+    request: SendHeartbeatRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SendHeartbeatResponse) => void,
+  ): ClientUnaryCall;
 }
 
 export const BindingServiceClient = makeGenericClientConstructor(
@@ -791,6 +1091,18 @@ export type DeepPartial<T> = T extends bigint ? string | number | bigint
   : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
   : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
   : Partial<T>;
+
+function toTimestamp(date: Date): Timestamp {
+  const seconds = BigInt(Math.trunc(date.getTime() / 1_000));
+  const nanos = (date.getTime() % 1_000) * 1_000_000;
+  return { seconds, nanos };
+}
+
+function fromTimestamp(t: Timestamp): Date {
+  let millis = (globalThis.Number(t.seconds.toString()) || 0) * 1_000;
+  millis += (t.nanos || 0) / 1_000_000;
+  return new globalThis.Date(millis);
+}
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

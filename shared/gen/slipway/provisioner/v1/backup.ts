@@ -9,11 +9,15 @@ import {
   Client,
   type ClientOptions,
   type ClientReadableStream,
+  type ClientUnaryCall,
   type handleServerStreamingCall,
+  type handleUnaryCall,
   makeGenericClientConstructor,
   type Metadata,
+  type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { Duration } from "../../../google/protobuf/duration.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
 
@@ -29,6 +33,16 @@ export interface ExportStoreRequest {
 export interface ExportStoreResponse {
   /** The next bytes. Treat them as opaque. */
   data: Buffer;
+}
+
+/** The request for RecordBackup. */
+export interface RecordBackupRequest {
+  /** The time since the caller started ExportStore, from 0 to 7 days. */
+  age: Duration | undefined;
+}
+
+/** The response for RecordBackup. */
+export interface RecordBackupResponse {
 }
 
 function createBaseExportStoreRequest(): ExportStoreRequest {
@@ -129,6 +143,104 @@ export const ExportStoreResponse: MessageFns<ExportStoreResponse> = {
   },
 };
 
+function createBaseRecordBackupRequest(): RecordBackupRequest {
+  return { age: undefined };
+}
+
+export const RecordBackupRequest: MessageFns<RecordBackupRequest> = {
+  encode(message: RecordBackupRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.age !== undefined) {
+      Duration.encode(message.age, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RecordBackupRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecordBackupRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.age = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RecordBackupRequest>): RecordBackupRequest {
+    return RecordBackupRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RecordBackupRequest>): RecordBackupRequest {
+    const message = createBaseRecordBackupRequest();
+    message.age = (object.age !== undefined && object.age !== null) ? Duration.fromPartial(object.age) : undefined;
+    return message;
+  },
+};
+
+function createBaseRecordBackupResponse(): RecordBackupResponse {
+  return {};
+}
+
+export const RecordBackupResponse: MessageFns<RecordBackupResponse> = {
+  encode(_: RecordBackupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RecordBackupResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecordBackupResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RecordBackupResponse>): RecordBackupResponse {
+    return RecordBackupResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<RecordBackupResponse>): RecordBackupResponse {
+    const message = createBaseRecordBackupResponse();
+    return message;
+  },
+};
+
 /** Requires the operator role. */
 export type BackupServiceService = typeof BackupServiceService;
 export const BackupServiceService = {
@@ -145,6 +257,20 @@ export const BackupServiceService = {
     responseSerialize: (value: ExportStoreResponse): Buffer => Buffer.from(ExportStoreResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ExportStoreResponse => ExportStoreResponse.decode(value),
   },
+  /**
+   * Records that a snapshot is now saved in a backup, which ends the problem BACKUP_OVERDUE for the changes that it holds.
+   * Fails with UNAVAILABLE if the store cannot be written.
+   */
+  recordBackup: {
+    path: "/slipway.provisioner.v1.BackupService/RecordBackup" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RecordBackupRequest): Buffer => Buffer.from(RecordBackupRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RecordBackupRequest => RecordBackupRequest.decode(value),
+    responseSerialize: (value: RecordBackupResponse): Buffer =>
+      Buffer.from(RecordBackupResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RecordBackupResponse => RecordBackupResponse.decode(value),
+  },
 } as const;
 
 export interface BackupServiceServer extends UntypedServiceImplementation {
@@ -153,6 +279,11 @@ export interface BackupServiceServer extends UntypedServiceImplementation {
    * ends with OK. Fails with UNAVAILABLE if the store cannot be read.
    */
   exportStore: handleServerStreamingCall<ExportStoreRequest, ExportStoreResponse>;
+  /**
+   * Records that a snapshot is now saved in a backup, which ends the problem BACKUP_OVERDUE for the changes that it holds.
+   * Fails with UNAVAILABLE if the store cannot be written.
+   */
+  recordBackup: handleUnaryCall<RecordBackupRequest, RecordBackupResponse>;
 }
 
 export interface BackupServiceClient extends Client {
@@ -166,6 +297,25 @@ export interface BackupServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<ExportStoreResponse>;
+  /**
+   * Records that a snapshot is now saved in a backup, which ends the problem BACKUP_OVERDUE for the changes that it holds.
+   * Fails with UNAVAILABLE if the store cannot be written.
+   */
+  recordBackup(
+    request: RecordBackupRequest,
+    callback: (error: ServiceError | null, response: RecordBackupResponse) => void,
+  ): ClientUnaryCall;
+  recordBackup(
+    request: RecordBackupRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RecordBackupResponse) => void,
+  ): ClientUnaryCall;
+  recordBackup(
+    request: RecordBackupRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RecordBackupResponse) => void,
+  ): ClientUnaryCall;
 }
 
 export const BackupServiceClient = makeGenericClientConstructor(

@@ -96,6 +96,8 @@ export interface NodeKeysStatus {
   mode: string;
   /** True if no new node can enrol until an operator opens enrolment. */
   enrolmentClosed: boolean;
+  /** True if enrolment is closed because the store is new, and so may replace a lost one. See the setting empty_store. */
+  storeIsNew?: boolean | undefined;
 }
 
 /** The request for ListIdentities. */
@@ -426,7 +428,7 @@ export const Binding: MessageFns<Binding> = {
 };
 
 function createBaseNodeKeysStatus(): NodeKeysStatus {
-  return { mode: "", enrolmentClosed: false };
+  return { mode: "", enrolmentClosed: false, storeIsNew: undefined };
 }
 
 export const NodeKeysStatus: MessageFns<NodeKeysStatus> = {
@@ -436,6 +438,9 @@ export const NodeKeysStatus: MessageFns<NodeKeysStatus> = {
     }
     if (message.enrolmentClosed !== undefined && message.enrolmentClosed !== false) {
       writer.uint32(16).bool(message.enrolmentClosed);
+    }
+    if (message.storeIsNew !== undefined) {
+      writer.uint32(24).bool(message.storeIsNew);
     }
     return writer;
   },
@@ -469,6 +474,14 @@ export const NodeKeysStatus: MessageFns<NodeKeysStatus> = {
             message.enrolmentClosed = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.storeIsNew = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -488,6 +501,7 @@ export const NodeKeysStatus: MessageFns<NodeKeysStatus> = {
     const message = createBaseNodeKeysStatus();
     message.mode = object.mode ?? "";
     message.enrolmentClosed = object.enrolmentClosed ?? false;
+    message.storeIsNew = object.storeIsNew ?? undefined;
     return message;
   },
 };

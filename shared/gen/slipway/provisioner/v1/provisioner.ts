@@ -200,7 +200,17 @@ export interface GetStatusResponse {
     | ProfilesStatus
     | undefined;
   /** The problems that any member reports. Not set by older provisioners. */
-  siteProblems?: SiteProblems | undefined;
+  siteProblems?:
+    | SiteProblems
+    | undefined;
+  /** Set if the store descends from a backup. */
+  restores?: StoreRestores | undefined;
+}
+
+/** The runs of "slipway restore" that led to a store. */
+export interface StoreRestores {
+  /** Their IDs, the oldest first. */
+  ids: string[];
 }
 
 /** The state of the provisioner's profiles. */
@@ -545,6 +555,8 @@ export interface GetHostResponse {
     | undefined;
   /** Some of a confirmed node's findings, the most urgent first. The record has all of them. */
   problems: NodeProblem[];
+  /** True if the site has profiles, and none matched when the node was last evaluated. */
+  matchesNoProfile?: boolean | undefined;
 }
 
 /** A problem of a confirmed node. */
@@ -923,6 +935,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     nodeKeys: undefined,
     profiles: undefined,
     siteProblems: undefined,
+    restores: undefined,
   };
 }
 
@@ -996,6 +1009,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.siteProblems !== undefined) {
       SiteProblems.encode(message.siteProblems, writer.uint32(362).fork()).join();
+    }
+    if (message.restores !== undefined) {
+      StoreRestores.encode(message.restores, writer.uint32(370).fork()).join();
     }
     return writer;
   },
@@ -1197,6 +1213,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.siteProblems = SiteProblems.decode(reader, reader.uint32());
             continue;
           }
+          case 46: {
+            if (tag !== 370) {
+              break;
+            }
+
+            message.restores = StoreRestores.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1261,6 +1285,64 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     message.siteProblems = (object.siteProblems !== undefined && object.siteProblems !== null)
       ? SiteProblems.fromPartial(object.siteProblems)
       : undefined;
+    message.restores = (object.restores !== undefined && object.restores !== null)
+      ? StoreRestores.fromPartial(object.restores)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseStoreRestores(): StoreRestores {
+  return { ids: [] };
+}
+
+export const StoreRestores: MessageFns<StoreRestores> = {
+  encode(message: StoreRestores, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.ids ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StoreRestores {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStoreRestores();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ids.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<StoreRestores>): StoreRestores {
+    return StoreRestores.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<StoreRestores>): StoreRestores {
+    const message = createBaseStoreRestores();
+    message.ids = object.ids?.map((e) => e) || [];
     return message;
   },
 };
@@ -3281,6 +3363,7 @@ function createBaseGetHostResponse(): GetHostResponse {
     refusals: undefined,
     binding: undefined,
     problems: [],
+    matchesNoProfile: undefined,
   };
 }
 
@@ -3309,6 +3392,9 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
     }
     for (const v of message.problems ?? []) {
       NodeProblem.encode(v!, writer.uint32(258).fork()).join();
+    }
+    if (message.matchesNoProfile !== undefined) {
+      writer.uint32(264).bool(message.matchesNoProfile);
     }
     return writer;
   },
@@ -3390,6 +3476,14 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
             message.problems.push(NodeProblem.decode(reader, reader.uint32()));
             continue;
           }
+          case 33: {
+            if (tag !== 264) {
+              break;
+            }
+
+            message.matchesNoProfile = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3421,6 +3515,7 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
       ? Binding.fromPartial(object.binding)
       : undefined;
     message.problems = object.problems?.map((e) => NodeProblem.fromPartial(e)) || [];
+    message.matchesNoProfile = object.matchesNoProfile ?? undefined;
     return message;
   },
 };

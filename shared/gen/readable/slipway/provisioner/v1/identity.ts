@@ -78,6 +78,8 @@ export interface NodeKeysStatus {
   mode: string;
   /** True if no new node can enrol until an operator opens enrolment. */
   enrolmentClosed: boolean;
+  /** True if enrolment is closed because the store is new, and so may replace a lost one. See the setting empty_store. */
+  storeIsNew?: boolean | undefined;
 }
 
 /** The request for ListIdentities. */

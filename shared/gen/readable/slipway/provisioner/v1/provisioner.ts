@@ -182,7 +182,17 @@ export interface GetStatusResponse {
     | ProfilesStatus
     | undefined;
   /** The problems that any member reports. Not set by older provisioners. */
-  siteProblems?: SiteProblems | undefined;
+  siteProblems?:
+    | SiteProblems
+    | undefined;
+  /** Set if the store descends from a backup. */
+  restores?: StoreRestores | undefined;
+}
+
+/** The runs of "slipway restore" that led to a store. */
+export interface StoreRestores {
+  /** Their IDs, the oldest first. */
+  ids: string[];
 }
 
 /** The state of the provisioner's profiles. */
@@ -527,6 +537,8 @@ export interface GetHostResponse {
     | undefined;
   /** Some of a confirmed node's findings, the most urgent first. The record has all of them. */
   problems: NodeProblem[];
+  /** True if the site has profiles, and none matched when the node was last evaluated. */
+  matchesNoProfile?: boolean | undefined;
 }
 
 /** A problem of a confirmed node. */

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import type { Binding } from '../../model/binding.js';
+import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
+import { BackupProbe } from './backup-probe.js';
+
+const dayMs = 86_400_000;
+
+function site(withinMs = 2 * dayMs) {
+  const clock = new FakeClock();
+  const bindings: Partial<Binding>[] = [];
+  const publications: { at: number }[] = [];
+  const revisions = { history: async () => ({ publications }) };
+  const options = { withinMs, store: new MemoryKeyedStore(), bindings: () => bindings, revisions, clock };
+  // A new probe shows that the result comes from the store, as on another member or after a restart.
+  const isOverdueAfter = async (days: number) => {
+    await clock.advance(days * dayMs);
+    const probe = new BackupProbe(options);
+    await probe.poll();
+    return probe.whyOverdue !== undefined;
+  };
+  return { clock, bindings, publications, probe: new BackupProbe(options), isOverdueAfter };
+}
+
+test('a site without changes needs no backup', async () => {
+  expect(await site().isOverdueAfter(100)).toBe(false);
+});
+
+test('counts from the first change that the last backup lacks', async () => {
+  const { clock, bindings, publications, probe, isOverdueAfter } = site();
+  bindings.push({ boundAt: clock.now() });
+  expect(await isOverdueAfter(1.5)).toBe(false);
+  bindings.push({ boundAt: clock.now() });
+  expect(await isOverdueAfter(1)).toBe(true);
+  await probe.record(0);
+  expect(await isOverdueAfter(30)).toBe(false);
+  publications.push({ at: clock.now() });
+  expect([await isOverdueAfter(1), await isOverdueAfter(1.1)]).toEqual([false, true]);
+});
+
+test('a backup does not cover a change made while it ran, or replace the record of a later one', async () => {
+  const { clock, bindings, probe, isOverdueAfter } = site();
+  bindings.push({ retired: { at: clock.now() - 1_000, by: 'operator' } });
+  await probe.record(2_000);
+  expect(await isOverdueAfter(3)).toBe(true);
+  await probe.record(0);
+  await probe.record(4 * dayMs);
+  expect(await isOverdueAfter(0)).toBe(false);
+});
+
+test('a backup under a clock that was far ahead hides no later change', async () => {
+  const { clock, bindings, probe, isOverdueAfter } = site();
+  clock.jumpWall(365 * dayMs);
+  await probe.record(0);
+  clock.jumpWall(-365 * dayMs);
+  bindings.push({ boundAt: clock.now() });
+  expect(await isOverdueAfter(3)).toBe(true);
+  await probe.record(0);
+  expect(await isOverdueAfter(0)).toBe(false);
+});
+
+test('0s turns the check off', async () => {
+  const { clock, bindings, isOverdueAfter } = site(0);
+  bindings.push({ boundAt: clock.now() });
+  expect(await isOverdueAfter(100)).toBe(false);
+});

@@ -1,0 +1,77 @@
+// Records the time of the last backup, and detects bindings and revisions that have lacked one for too long.
+
+import { z } from 'zod';
+import type { Clock } from '../../../../shared/async/clock.js';
+import { formatDuration } from '../../../../shared/config/durations.js';
+import type { Binding } from '../../model/binding.js';
+import { type KeyedStore, siteSpace } from '../../store/keyed-store.js';
+
+export interface BackupProbeOptions {
+  /** The setting `backup_within`. 0 turns the check off. */
+  readonly withinMs: number;
+  readonly store: Pick<KeyedStore, 'get' | 'put'>;
+  /** Returns the bindings of this member. */
+  readonly bindings: () => Iterable<Pick<Binding, 'boundAt' | 'retired'>>;
+  readonly revisions: {
+    history(): Promise<{ readonly publications: readonly { readonly at: number }[] }>;
+  };
+  readonly clock: Clock;
+}
+
+/** The last backup holds the changes up to `at`, in Unix milliseconds. */
+export const lastBackupSchema = z.object({ at: z.number() });
+
+const key = 'last-backup';
+
+export class BackupProbe {
+  /** As of the last poll. It has no count, so that the status of a cluster can merge the members' problems. */
+  whyOverdue: string | undefined;
+  readonly #options: BackupProbeOptions;
+
+  constructor(options: BackupProbeOptions) {
+    this.#options = options;
+  }
+
+  /** @param ageMs the time since the backup began to read the store. @throws the store's error */
+  async record(ageMs: number): Promise<void> {
+    const { store, clock } = this.#options;
+    const at = clock.now() - ageMs;
+    for (let isStored = false; !isStored; ) {
+      const last = await this.#read();
+      if (last.at >= at) break;
+      isStored = (await store.put(siteSpace, key, { at }, { ifVersion: last.version })).status === 'OK';
+    }
+    await this.poll();
+  }
+
+  /** @throws the store's error */
+  async poll(): Promise<void> {
+    const { withinMs, bindings, revisions, clock } = this.#options;
+    if (withinMs === 0) return;
+    const { publications } = await revisions.history();
+    const last = await this.#read();
+    const dueBefore = clock.now() - withinMs;
+    const isOverdue = (at = 0) => at > last.at && at < dueBefore;
+    const changes: string[] = [];
+    if (hasOverdueBinding(bindings(), isOverdue)) changes.push('names were bound or retired');
+    if (publications.some(({ at }) => isOverdue(at))) changes.push('profiles were published');
+    const message = `${changes.join(' and ')} more than ${formatDuration(withinMs)} ago, and no backup has been taken since`;
+    this.whyOverdue = changes.length === 0 ? undefined : message;
+  }
+
+  /** A time in the future comes from a wrong clock, and would hide every change until then. */
+  async #read(): Promise<{ readonly at: number; readonly version: string | null }> {
+    const { store, withinMs, clock } = this.#options;
+    const entry = await store.get(siteSpace, key);
+    const at = lastBackupSchema.safeParse(entry?.value).data?.at ?? 0;
+    return { at: at > clock.now() + withinMs ? 0 : at, version: entry?.version ?? null };
+  }
+}
+
+function hasOverdueBinding(
+  bindings: ReturnType<BackupProbeOptions['bindings']>,
+  isOverdue: (at: number | undefined) => boolean,
+): boolean {
+  for (const { boundAt, retired } of bindings) if (isOverdue(boundAt) || isOverdue(retired?.at)) return true;
+  return false;
+}

@@ -1,0 +1,100 @@
+import { status } from '@grpc/grpc-js';
+import { expect, test, vi } from 'vitest';
+import { RpcError } from '../../../../shared/grpc/errors.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import { LiveProvisioners } from '../../../discovery/registry/provisioners.js';
+import { CopyGuard, type SendHeartbeat } from './copy-guard.js';
+
+async function discovery(uptimeMs = 60_000) {
+  const clock = new FakeClock();
+  const provisioners = new LiveProvisioners(clock);
+  await clock.advance(uptimeMs);
+  const start = (instance: string, lineage: string[], send?: SendHeartbeat) => {
+    const log = { error: vi.fn() };
+    const guard = new CopyGuard({ instance, lineage: { current: lineage }, clock, log });
+    const connection = new AbortController();
+    const admitted = vi.fn();
+    void guard
+      .admit(send ?? (async (own) => provisioners.record(own, instance)), connection.signal)
+      .then(admitted);
+    return { guard, log, admitted, die: () => connection.abort() };
+  };
+  return { clock, start };
+}
+
+const { signal } = new AbortController();
+
+test('a copy never gets the connection while its original is alive, and stays halted after it has gone', async () => {
+  const { clock, start } = await discovery();
+  const original = start('10.0.0.1', ['log']);
+  const copy = start('copy', ['log', 'r1']);
+  const call = copy.guard.assertCleared(signal).catch((error) => error);
+  await clock.advance(3_000);
+  expect(copy.admitted.mock.calls).toEqual([[expect.stringContaining('10.0.0.1')]]);
+  expect(copy.log.error.mock.calls).toMatchObject([[{ event: 'original_running' }, expect.any(String)]]);
+  expect(await call).toMatchObject({ failure: { kind: 'NOT_SENT' } });
+  expect(original.admitted.mock.calls).toEqual([[undefined]]);
+  expect(original.guard.isCleared).toBe(true);
+
+  original.die();
+  await clock.advance(60_000);
+  expect(copy.guard.isCleared).toBe(false);
+  const restarted = start('restarted', ['log', 'r1']);
+  await clock.advance(1);
+  expect(restarted.guard.isCleared).toBe(true);
+});
+
+test('a copy waits for the entry of a dead original to expire', async () => {
+  const { clock, start } = await discovery();
+  const original = start('original', ['log']);
+  await clock.advance(1);
+  original.die();
+  const copy = start('copy', ['log', 'r1']);
+  const call = copy.guard.assertCleared(signal);
+  await clock.advance(9_000);
+  expect(copy.guard.isChecking).toBe(true);
+  expect(copy.admitted).not.toHaveBeenCalled();
+  await clock.advance(2_000);
+  expect(copy.admitted.mock.calls).toEqual([[undefined]]);
+  await expect(call).resolves.toBeUndefined();
+});
+
+test('a copy gives its original time to reconnect to a discovery service that has just started', async () => {
+  const { clock, start } = await discovery(0);
+  const copy = start('copy', ['log', 'r1']);
+  await clock.advance(5_000);
+  start('original', ['log']);
+  await clock.advance(5_000);
+  expect(copy.admitted.mock.calls).toEqual([[expect.stringContaining('original')]]);
+});
+
+test('a running copy halts when its original returns', async () => {
+  const { clock, start } = await discovery();
+  const copy = start('copy', ['log', 'r1']);
+  await clock.advance(1);
+  expect(copy.guard.isCleared).toBe(true);
+  const original = start('original', ['log']);
+  await clock.advance(6_000);
+  expect([copy.guard.halted.aborted, original.guard.halted.aborted]).toEqual([true, false]);
+});
+
+test('members of a restored cluster and an independent provisioner do not delay each other', async () => {
+  const { clock, start } = await discovery();
+  const all = [start('independent', ['other']), start('a', ['log', 'r1']), start('b', ['log', 'r1'])];
+  await clock.advance(1);
+  expect(all.map(({ admitted }) => admitted.mock.calls)).toEqual(all.map(() => [[undefined]]));
+  await clock.advance(30_000);
+  expect(all.map(({ guard }) => guard.isCleared)).toEqual([true, true, true]);
+});
+
+test('a discovery service of an older release clears a copy, and an unreachable one does not', async () => {
+  const { clock, start } = await discovery();
+  const failing = (code: status) => () => Promise.reject(new RpcError(code, 'failed'));
+  const withOlder = start('a', ['log', 'r1'], failing(status.UNIMPLEMENTED));
+  const withNone = start('b', ['log', 'r1'], failing(status.UNAVAILABLE));
+  const call = withNone.guard.assertCleared(signal).catch((error) => error);
+  await clock.advance(20_000);
+  expect(withOlder.admitted.mock.calls).toEqual([[undefined]]);
+  expect(withNone.admitted.mock.calls).toEqual([['failed']]);
+  expect(await call).toMatchObject({ failure: { kind: 'NOT_SENT' } });
+});
