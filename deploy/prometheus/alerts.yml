@@ -443,8 +443,8 @@ groups:
         annotations:
           summary: "No new node can enrol in site {{ $labels.site }}"
           description: >-
-            The store was restored or failed over, and may have lost bindings and spent uses. Bound nodes still work.
-            Revoke limited tokens, repeat recent retirements and approvals, then run "slipway identity open".
+            The store is new, restored or failed over, and may have lost bindings and spent uses. Follow the advice of
+            "slipway status": restore a lost store, repeat recent changes, then run "slipway identity open".
           manual: docs/reference/metrics-and-alerts.md#lost-bindings
 
       - alert: SlipwayNodeKeysUnknown
