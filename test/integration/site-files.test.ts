@@ -378,7 +378,9 @@ describe('the Compose project', { tags: 'extended' }, () => {
   function namesOf(site: string) {
     const env = existsSync(join(site, '.env')) ? readFileSync(join(site, '.env'), 'utf8') : '';
     const { name, volumes } = parse(readFileSync(join(site, 'docker-compose.yml'), 'utf8'));
-    return { project: /COMPOSE_PROJECT_NAME=(\S+)/.exec(env)?.[1] ?? name, volume: volumes.data.name };
+    const isFromEnv = volumes.data.name.startsWith('$');
+    const volume = isFromEnv ? /SLIPWAY_DATA_VOLUME=(\S+)/.exec(env)?.[1] : volumes.data.name;
+    return { project: /COMPOSE_PROJECT_NAME=(\S+)/.exec(env)?.[1] ?? name, volume };
   }
 
   test('differs between new sites and copies in directories of the same name', async () => {
@@ -391,14 +393,16 @@ describe('the Compose project', { tags: 'extended' }, () => {
     await adoptProject(site, join(temporaryDirectory(), 'site'));
     const projects = [...names, namesOf(site)].map(({ project }) => project);
     expect([...new Set(projects)]).toEqual(Array(4).fill(expect.stringMatching(/^slipway-\w+$/)));
-    expect(readFileSync(join(site, '.env'), 'utf8')).toMatch(/^COMPOSE.*\nOURS=1\n$/);
+    expect(readFileSync(join(site, '.env'), 'utf8')).toMatch(/^COMPOSE.*\nSLIPWAY_DATA_VOLUME=.*\nOURS=1\n$/);
   });
 
   test("is named even if the directory's .env has an empty name", async () => {
     const site = temporaryDirectory();
     write(site, { '.env': 'COMPOSE_PROJECT_NAME=""\n' });
     await init(site, '--compose');
-    expect(readFileSync(join(site, '.env'), 'utf8')).toMatch(/^COMPOSE_PROJECT_NAME=slipway-\w+\n$/);
+    expect(readFileSync(join(site, '.env'), 'utf8')).toMatch(
+      /^COMPOSE_PROJECT_NAME=slipway-\w+\nSLIPWAY_DATA_VOLUME=slipway-\w+\n$/,
+    );
   });
 
   test.each(['init', 'restore'])('is new after %s in a git clone of a site', async (command) => {
@@ -413,11 +417,17 @@ describe('the Compose project', { tags: 'extended' }, () => {
     expect([...new Set(names)]).toEqual(Array(4).fill(expect.stringMatching(/^slipway-/)));
   });
 
+  // The compose file of a site from an earlier release names the volume itself.
+  const withoutEnv = `rm .env; sed -i 's/"[$]{SLIPWAY_DATA_VOLUME.*"/slipway-earlier/' docker-compose.yml`;
+
   test.each([
     ['from init', 'true'],
-    ["from its directory's name", 'rm .env'],
-    ['from its compose file', 'rm .env; echo "name: ours" >> docker-compose.yml'],
-    ['from an edited .env', String.raw`printf '\357\273\277export COMPOSE_PROJECT_NAME=ours\r\nA=1' > .env`],
+    ["from its directory's name", withoutEnv],
+    ['from its compose file', `${withoutEnv}; echo "name: ours" >> docker-compose.yml`],
+    [
+      'from an edited .env',
+      String.raw`printf '\357\273\277export COMPOSE_PROJECT_NAME=ours\r\nSLIPWAY_DATA_VOLUME=kept\r\nA=1' > .env`,
+    ],
   ])('of a site that has it %s survives init --force and a restore', async (_, edit) => {
     const { file, target, ok } = await siteToBackUp();
     await ok('backup', file);

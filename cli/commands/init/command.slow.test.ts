@@ -287,8 +287,10 @@ describe('slipway init on an existing site', () => {
     const compose = () => parse(readFileSync(join(directory, 'docker-compose.yml'), 'utf8'));
     await slipway(['init', directory, '--host', '127.0.0.1', '--compose']);
     const { name } = compose().volumes.data;
+    const env = readFileSync(join(directory, '.env'), 'utf8');
     await slipway(['init', directory, '--host', 'site.example.net', '--force']);
-    expect(compose().volumes.data).toEqual({ name: expect.stringMatching(name) });
+    expect(compose().volumes.data).toEqual({ name });
+    expect(readFileSync(join(directory, '.env'), 'utf8')).toBe(env);
     expect(compose().services.discovery.ports).toContain('7410:7410');
     expect(existsSync(join(directory, 'provisioner.yaml'))).toBe(false);
   });

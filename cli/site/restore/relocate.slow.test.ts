@@ -10,7 +10,6 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { parse } from 'yaml';
 import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
 import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
 import { snapshot } from '../../../test/support/directory-snapshot.js';
@@ -96,7 +95,7 @@ test('a copy of a compose site gets the volume of the site that it replaces, or 
   await slipway(['init', original, '--host', '127.0.0.1', '--compose']);
   cpSync(original, copy, { recursive: true });
   const volumeOf = (site: string) =>
-    parse(readFileSync(join(site, 'docker-compose.yml'), 'utf8')).volumes.data.name;
+    /^SLIPWAY_DATA_VOLUME=(.+)$/m.exec(readFileSync(join(site, '.env'), 'utf8'))?.[1];
   await adoptProject(copy, testFolder());
   expect(volumeOf(copy)).not.toBe(volumeOf(original));
   await adoptProject(copy, original);
