@@ -1,5 +1,6 @@
 // Prepares this host to run a site whose files are in place.
 
+import { systemClock } from '../../../shared/async/clock.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import type { Terminal } from '../../terminal.js';
 import { findUnreadable } from '../access/check.js';
@@ -8,14 +9,15 @@ import { services } from '../file-table.js';
 import { writeGitignores } from '../gitignore.js';
 import { createSecretsDirectory } from '../publishing.js';
 import { installCompose } from './compose.js';
-import { installUnits, startUnits } from './systemd.js';
+import { hasUnitFailed, installUnits, startUnits } from './systemd.js';
+import { waitForServices } from './wait-for-services.js';
 
 /** `manual` leaves starting the services to the operator. */
 export type Runtime = 'manual' | 'systemd' | 'compose' | 'kubernetes';
 
 /**
- * Keeps the site's secrets out of git, and lets the services read their files. It then starts the systemd units, or leaves
- * the site ready for `docker compose up` or Helm.
+ * Keeps the site's secrets out of git, and lets the services read their files. It then starts the systemd units and
+ * waits until they answer, or leaves the site ready for `docker compose up` or Helm.
  *
  * @param site an absolute path
  * @param readers the access that the services had in the site's original
@@ -24,10 +26,10 @@ export type Runtime = 'manual' | 'systemd' | 'compose' | 'kubernetes';
 export async function installSite(
   site: string,
   runtime: Runtime,
-  { err }: Pick<Terminal, 'err'>,
+  terminal: Pick<Terminal, 'env' | 'err' | 'now'>,
   readers: Readers = new Map(),
 ): Promise<void> {
-  const warn = (message: string) => err(`warning: ${printable(message)}\n`);
+  const warn = (message: string) => terminal.err(`warning: ${printable(message)}\n`);
   await createSecretsDirectory(site);
   for (const message of await writeGitignores(site)) warn(message);
   if (runtime === 'systemd') await installUnits();
@@ -35,5 +37,7 @@ export async function installSite(
   await grantAccess(site, readers);
   for (const service of services)
     for (const { message } of await findUnreadable(site, service)) warn(message);
-  if (runtime === 'systemd') await startUnits();
+  if (runtime !== 'systemd') return;
+  await startUnits();
+  await waitForServices(site, terminal, { clock: systemClock, hasFailed: hasUnitFailed });
 }

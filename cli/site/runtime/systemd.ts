@@ -9,7 +9,7 @@ import { CommandError, UsageError } from '../../command-error.js';
 import { projectRoot } from '../../files/project-root.js';
 import { type NewFile, writeAtomically } from '../../files/write.js';
 import { unitName, unitPath } from '../access/service-user.js';
-import { services, siteDirectories, siteFiles } from '../file-table.js';
+import { type Service, services, siteDirectories, siteFiles } from '../file-table.js';
 import { systemDirectory } from '../layout.js';
 
 const dataDirectory = '/var/lib/slipway';
@@ -55,6 +55,14 @@ export async function installUnits(): Promise<void> {
 /** Enables the units, and starts or restarts them. @throws CommandError */
 export async function startUnits(): Promise<void> {
   for (const action of ['enable', 'restart']) await run('systemctl', action, ...services.map(unitName));
+}
+
+/** Returns true if systemd has stopped trying to start the service. */
+export async function hasUnitFailed(service: Service): Promise<boolean> {
+  return await run('systemctl', 'is-failed', '--quiet', unitName(service)).then(
+    () => true,
+    () => false,
+  );
 }
 
 /** Returns the units as they are installed. */

@@ -1,0 +1,114 @@
+// Waits until the systemd units of a site answer on their API ports. It needs neither readiness nor a client certificate.
+
+import type { X509Certificate } from 'node:crypto';
+import { connect } from 'node:http2';
+import { TLSSocket } from 'node:tls';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import { ignoreErrors } from '../../../shared/errors.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { keySha256 } from '../../../shared/trust/ca-pin.js';
+import { CommandError } from '../../command-error.js';
+import type { Terminal } from '../../terminal.js';
+import { unitName } from '../access/service-user.js';
+import { contextOf } from '../context.js';
+import { type Service, services } from '../file-table.js';
+import { certificatesIn } from '../operators.js';
+import { connectionsTo, readRevocations } from '../revocations.js';
+import { readSettings } from '../settings.js';
+
+type Output = Pick<Terminal, 'env' | 'err' | 'now'>;
+
+export interface WaitOptions {
+  readonly clock: Clock;
+  /** Returns true if the service has stopped for good. */
+  readonly hasFailed: (service: Service) => Promise<boolean>;
+  /** For both services together. The default leaves time to load a large store. */
+  readonly timeoutMs?: number;
+}
+
+const defaultTimeoutMs = 120_000;
+const attemptTimeoutMs = 5_000;
+const retryMs = 250;
+
+/**
+ * Warns instead of waiting for a service whose certificate has expired, because it cannot start. Also warns if the
+ * services will refuse the operator's certificate.
+ *
+ * @throws CommandError if a unit fails, or does not answer in time
+ */
+export async function waitForServices(site: string, terminal: Output, options: WaitOptions): Promise<void> {
+  const { clock, hasFailed, timeoutMs = defaultTimeoutMs } = options;
+  const deadline = clock.monotonic() + timeoutMs;
+  for (const service of services) {
+    const certificate = certificateOf(site, service);
+    if (certificate !== undefined && hasExpired(certificate, terminal)) {
+      const advice = `Run "slipway certs renew", and then "systemctl restart ${unitName(service)}".`;
+      warn(`${unitName(service)} cannot start, because its certificate has expired. ${advice}`, terminal);
+      continue;
+    }
+    const address = contextOf(site)[service];
+    while (!(await answers(address, certificate))) {
+      if (await hasFailed(service)) throw unitError(service, 'has failed');
+      if (clock.monotonic() >= deadline)
+        throw unitError(service, `did not answer at ${printable(address)} within ${timeoutMs / 1000} s`);
+      await sleep(clock, retryMs);
+    }
+  }
+  await checkOperator(site, terminal);
+}
+
+function unitError(service: Service, problem: string): CommandError {
+  const unit = unitName(service);
+  return new CommandError(
+    `the unit ${unit} ${problem}. See its log with "journalctl -u ${unit} -n 50". The site is written. Fix the cause, and run "systemctl restart ${unit}".`,
+  );
+}
+
+/** Returns undefined if the service runs without TLS, or its certificate cannot be read. */
+function certificateOf(site: string, service: Service): X509Certificate | undefined {
+  const settings = readSettings(site, service);
+  if (settings.get('tls.mode') === 'insecure') return undefined;
+  return ignoreErrors(() => certificatesIn(settings.get('tls.cert') ?? '')[0]);
+}
+
+/**
+ * Returns true if an HTTP/2 server answers with this certificate, which tells the service from another program on its
+ * port. No request is sent.
+ *
+ * @param certificate undefined for a connection without TLS
+ */
+function answers(address: string, certificate: X509Certificate | undefined): Promise<boolean> {
+  const url = `${certificate === undefined ? 'http' : 'https'}://${address}`;
+  const session = connect(url, { rejectUnauthorized: false, servername: 'localhost' });
+  return new Promise<boolean>((resolve) => {
+    let presented: string | undefined;
+    session.on('connect', (_session, socket) => {
+      if (socket instanceof TLSSocket) presented = socket.getPeerCertificate().fingerprint256;
+    });
+    session.on('remoteSettings', () => resolve(presented === certificate?.fingerprint256));
+    session.on('error', () => resolve(false));
+    session.on('close', () => resolve(false));
+    AbortSignal.timeout(attemptTimeoutMs).addEventListener('abort', () => resolve(false));
+  }).finally(() => session.destroy());
+}
+
+async function checkOperator(site: string, terminal: Output): Promise<void> {
+  const path = contextOf(site).tls_cert;
+  const certificate = ignoreErrors(() => certificatesIn(path)[0]);
+  if (certificate === undefined) return;
+  if (hasExpired(certificate, terminal))
+    return warn(`${path} has expired, so the services refuse it. Run "slipway certs renew".`, terminal);
+  // The caller's variables and selected context may belong to another site.
+  const connections = () => connectionsTo(site, { env: {}, err: terminal.err });
+  const revocations = await readRevocations({ sites: [site], connections }, { env: {}, err: () => {} });
+  if (revocations.hasKey(keySha256(certificate)))
+    warn(`${path} is revoked, so the services refuse it. Use another operator's context.`, terminal);
+}
+
+function hasExpired(certificate: X509Certificate, terminal: Output): boolean {
+  return Date.parse(certificate.validTo) < terminal.now().getTime();
+}
+
+function warn(message: string, { err }: Output): void {
+  err(`warning: ${printable(message)}\n`);
+}
