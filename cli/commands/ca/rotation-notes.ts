@@ -30,7 +30,7 @@ const conditions: Partial<Record<Step, Record<CaKind, string[]>>> = {
   drop: {
     site: [
       'Every stopped service, dashboard, operator and API client has a certificate from the new CA.',
-      'Images and user data have a new token, from provisioning.jwt or "slipway user-data".',
+      'Images and user data have a new token, from "slipway user-data", or from provisioning.jwt if the site has it.',
     ],
     node: ['No client or server outside the fleet still has a certificate from the old node CA.'],
     ssh: ['No host outside the fleet still has a certificate from the old SSH host CA.'],

@@ -2,15 +2,19 @@
 
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { readConfigFile } from '../../../shared/config/config-file.js';
+import { overlayEnvironment } from '../../../shared/config/environment.js';
 import type { ConfigSource } from '../../../shared/config/load.js';
 import { chooseFile } from '../../../shared/config/load.js';
 import { withVariableOrigins } from '../../../shared/config/origin.js';
+import { settingsOf } from '../../../shared/config/schema.js';
 import type { Problem } from '../../../shared/config-error.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { sitePaths } from '../../site/file-table.js';
 import { siteAt } from '../../site/find.js';
 import { enclosingSite, hostPathOf, isOnKubernetes, layoutOf, siteFile } from '../../site/layout.js';
+import { lackingSettings, type RecommendedSetting } from '../../site/recommended-settings.js';
 
 /** Services that have a configuration file. The mock node only has flags. */
 export const checkedServices = ['discovery', 'provisioner', 'agent'] as const;
@@ -20,6 +24,8 @@ export type CheckedService = (typeof checkedServices)[number];
 export interface CheckResult {
   readonly problems: readonly Problem[];
   readonly warnings: readonly string[];
+  /** The recommended settings that a site's provisioner lacks. Empty if there are problems. */
+  readonly recommended: readonly RecommendedSetting[];
   /** The error as the service would print it. Empty if there are no problems. */
   readonly message: string;
   /** The file, if it was found in the working directory's site. */
@@ -39,7 +45,8 @@ export async function checkConfiguration(
   const site = enclosingSite(dirname(path));
   const warnings: string[] = [];
   const problems: Problem[] = [];
-  if (service !== 'agent' && site !== undefined && path === siteFile(site, sitePaths[service])) {
+  const isOfSite = site !== undefined && path === siteFile(site, sitePaths[service]);
+  if (service !== 'agent' && isOfSite) {
     if (layoutOf(site) === 'compose' || isOnKubernetes(site))
       source = { ...source, hostPathOf: (each) => hostPathOf(site, each) };
     const { findUnreadable } = await import('../../site/access/check.js');
@@ -55,12 +62,22 @@ export async function checkConfiguration(
     if (!(error instanceof ConfigError)) throw error;
     errors.unshift(error);
   }
+  const hasRecommendations = service === 'provisioner' && isOfSite && errors.length === 0;
   return {
+    recommended: hasRecommendations ? await findLacking(path, env) : [],
     problems: errors.flatMap((error) => error.problems),
     warnings,
     message: errors.map((error) => error.message).join('\n'),
     found,
   };
+}
+
+/** A variable counts as an explicit setting, as it does for the service. */
+async function findLacking(path: string, env: NodeJS.ProcessEnv): Promise<RecommendedSetting[]> {
+  const { provisionerSchema } = await import('../../../services/provisioner/config.js');
+  const file = readConfigFile({ path, namedBy: undefined });
+  const { settings } = overlayEnvironment(file.settings, settingsOf(provisionerSchema), env, 'provisioner');
+  return lackingSettings(settings);
 }
 
 function fileOfSiteHere(service: CheckedService): string | undefined {

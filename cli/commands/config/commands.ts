@@ -21,6 +21,7 @@ export function defineConfig(config: Command, terminal: Terminal): void {
     .addHelpText(
       'after',
       '\nEnvironment variables apply as they do for the service. The service is not started.\n' +
+        "For a site's provisioner, it also lists the recommended settings that are missing, which does not change the exit code.\n" +
         'Exit codes: 0 valid, 2 invalid.',
     )
     .action((service: CheckedService, file: string | undefined, options: { readonly json?: true }) =>
@@ -37,7 +38,9 @@ async function check(
   const checked = await checkConfiguration(service, file, terminal.env);
   if (json) {
     const { problems, warnings } = checked;
-    terminal.out(jsonDocument({ ok: problems.length === 0, problems, warnings }));
+    const recommended = checked.recommended.map(({ setting, value, reason }) => ({ setting, value, reason }));
+    const advice = recommended.length === 0 ? {} : { recommended };
+    terminal.out(jsonDocument({ ok: problems.length === 0, problems, warnings, ...advice }));
   } else {
     const { results, errors } = formatCheckResult(service, checked, viewOf(terminal));
     terminal.out(results.map((line) => `${line}\n`).join(''));

@@ -1,4 +1,4 @@
-// Formats the problems and warnings of a configuration check.
+// Formats the problems, warnings and recommendations of a configuration check.
 
 import { printable } from '../../../shared/telemetry/printable.js';
 import { colourise } from '../../presentation/text/style.js';
@@ -13,7 +13,7 @@ export interface CheckOutput {
 /** Returns the lines for standard output (`results`) and standard error (`errors`). */
 export function formatCheckResult(
   service: string,
-  { problems, warnings, message, found }: CheckResult,
+  { problems, warnings, message, found, recommended }: CheckResult,
   view: View,
 ): CheckOutput {
   const warned = warnings.map((text) =>
@@ -24,7 +24,18 @@ export function formatCheckResult(
   }
   const origin = found === undefined ? '' : ` (${printable(found)})`;
   return {
-    results: [colourise({ text: `ok: the ${service} configuration is valid${origin}`, style: 'good' }, view)],
+    results: [
+      colourise({ text: `ok: the ${service} configuration is valid${origin}`, style: 'good' }, view),
+      ...recommendationLines(recommended),
+    ],
     errors: warned,
   };
+}
+
+function recommendationLines(recommended: CheckResult['recommended']): string[] {
+  if (recommended.length === 0) return [];
+  return [
+    'For production, these settings are recommended (see docs/reference/site.md in the Slipway package):',
+    ...recommended.flatMap(({ setting, value, reason }) => [`  ${setting}: ${value}`, `    ${reason}`]),
+  ];
 }

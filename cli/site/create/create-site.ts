@@ -1,9 +1,8 @@
 // Creates the credentials and configuration files of a site.
 
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { existsSync, lstatSync, mkdirSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { readConfigFile } from '../../../shared/config/config-file.js';
 import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
 import { formatHostPort } from '../../../shared/net/addresses.js';
 import { pinOf } from '../../../shared/trust/ca-pin.js';
@@ -20,43 +19,28 @@ import { createAuthorities } from '../certs/authorities.js';
 import { makeDevelopmentCertificates } from '../certs/development.js';
 import { lifetimeDays } from '../certs/lifetimes.js';
 import type { RevocationLookup } from '../certs/revocation-lookup.js';
-import { readPublishedPorts } from '../compose-file.js';
+import { type PublishedPorts, readPublishedPorts } from '../compose-file.js';
 import { siteDirectories, siteFiles, sitePaths } from '../file-table.js';
 import type { Host } from '../hosts.js';
 import { newKeyPair } from '../key-pair.js';
-import {
-  isOnKubernetes,
-  isSite,
-  layoutOf,
-  mounts,
-  placeOf,
-  type SiteLayout,
-  siteFile,
-  systemDirectory,
-} from '../layout.js';
-import { ports, siteNetwork } from '../network.js';
+import { isOnKubernetes, isSite, layoutOf, mounts, placeOf, type SiteLayout, siteFile } from '../layout.js';
+import { ports, type SiteNetwork, siteNetwork } from '../network.js';
 import { chooseSecretsDir } from '../publishing.js';
 import { composeYaml } from '../runtime/compose.js';
 import { createProject } from '../runtime/compose-project.js';
 import { createKubernetesFiles } from '../runtime/kubernetes.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { unitFiles } from '../runtime/systemd.js';
-import { type Program, SettingsFile } from '../settings-file.js';
+import { programs, readExistingSettings } from './existing-settings.js';
 import { keepEdits } from './keep-edits.js';
-import {
-  agentYaml,
-  discoveryYaml,
-  helperScript,
-  type KeptSettings,
-  profilesYaml,
-  provisionerYaml,
-  userData,
-} from './templates.js';
+import { choosePreset, type Preset, type PresetOptions } from './preset.js';
+import { type BuiltSettings, buildSettings } from './site-settings.js';
+import { helperScript, profilesYaml, userData } from './templates.js';
 
-export interface SiteOptions {
+export interface SiteOptions extends PresetOptions {
   readonly directory: string;
   readonly host: Host;
-  /** Replaces existing files, except the CAs, the signing key, the secret, the profiles and the revocation list. */
+  /** Writes an existing site again. It keeps its keys, its profiles and the settings that `init` does not write. */
   readonly force: boolean;
   /** Switches the site to published profiles, and makes its operator an admin. A site that publishes does not need it. */
   readonly publish: boolean;
@@ -66,26 +50,35 @@ export interface SiteOptions {
   readonly now: Date;
 }
 
+export interface CreatedSite {
+  /** True if the directory had neither settings nor a signing key, so that no node can have enrolled with this site. */
+  readonly isNew: boolean;
+  readonly preset: Preset;
+  readonly settings: readonly BuiltSettings[];
+  /** The paths of the copies of replaced and removed files. */
+  readonly copies: readonly string[];
+}
+
 /**
  * Writes a site. Existing CAs, the signing key and the secret are reused, because deployed nodes depend on them.
  *
- * @returns the paths of the copies of replaced files
- * @throws CommandError before anything is written, if a file is in the way or an existing key is unusable
+ * @throws CommandError before anything is written, if a file is in the way, or existing keys or settings are unusable
  */
-export async function createSite({
-  directory,
-  host,
-  force,
-  publish,
-  runtime,
-  now,
-  revocations,
-}: SiteOptions): Promise<string[]> {
-  const layout = runtime === 'compose' ? 'compose' : 'flat';
+export async function createSite(options: SiteOptions): Promise<CreatedSite> {
+  const { directory, host, force, runtime, now, revocations } = options;
+  const site = resolve(directory);
+  const layout: SiteLayout = runtime === 'compose' ? 'compose' : 'flat';
   const path = (name: keyof typeof sitePaths) => siteFile(directory, sitePaths[name], layout);
   refuseKubernetesMove(directory, runtime);
   refuseConflicts(directory, layout, force);
+  const existing = readExistingSettings(site, layout);
+  const preset = choosePreset(site, existing, options);
+  const publish = options.publish || preset.recommended.some(({ setting }) => setting === 'publish');
   const secretsDir = await chooseSecretsDir(directory, layout, publish);
+  const network = siteNetwork(host);
+  const plan = { site, layout, runtime, network, preset, secretsDir };
+  const settings = programs.map((program) => buildSettings(program, existing[program], plan));
+  const isNew = ![path('signingKey'), ...programs.map(path)].some((each) => existsSync(each));
   const seed = (await readIfExists(path('signingKey'))) ?? newKeyPair().seed.reveal();
   const signingKey = parseSiteKey(seed, path('signingKey'));
   const secrets = (await readIfExists(path('secret'))) ?? `${randomBytes(32).toString('base64url')}\n`;
@@ -107,22 +100,7 @@ export async function createSite({
     force,
     now,
   });
-  if ((await revocations?.read())?.hasToken)
-    revocations?.warn(
-      `${sitePaths.token} was revoked, and is replaced with a valid token; revoke that too if the site must have none`,
-    );
-  const nowSeconds = Math.floor(now.getTime() / 1000);
-  const token = await mintProvisioningToken(
-    {
-      secret,
-      ...pinOf(new X509Certificate(authority.certificatePem)),
-      expiresAt: nowSeconds + lifetimeDays.token * 86_400,
-    },
-    signingKey,
-    nowSeconds,
-  );
 
-  const network = siteNetwork(host);
   const file = (name: keyof typeof sitePaths, text: string): NewFile => ({
     path: path(name),
     text,
@@ -133,46 +111,47 @@ export async function createSite({
     file('secret', secrets),
     file('digestKey', `${randomBytes(32).toString('hex')}\n`),
     file('revokedTokens', emptyRevocationList),
-    file('profiles', profilesYaml(secretsDir !== undefined)),
+    file('profiles', profilesYaml(secretsDir !== undefined, preset.helper === 'starter')),
     file('caStatements', formatStatements([])),
   ].filter((each) => !existsSync(each.path));
-  const settings = (program: Program, text: string) =>
-    file(program, layout === 'flat' ? text : forContainer(program, text, secretsDir));
-  const helperDirectory = layout === 'flat' ? resolve(directory) : join(systemDirectory, 'provisioner');
-  const kept = { ...keptSettings(path('provisioner'), runtime), secretsDir };
-  const files = [
-    ...keptIfPresent,
-    file('publicKey', rawPublicKey(signingKey.key).toString('hex')),
-    file('token', token),
-    file('userData', userData(network, token)),
-    settings('discovery', discoveryYaml(network)),
-    settings('provisioner', provisionerYaml(network, helperDirectory, kept)),
-    settings('agent', agentYaml(network)),
-    { ...file('helper', helperScript), isProgram: true },
-  ];
-  if (layout === 'compose') {
-    const at = (port: number) => formatHostPort(network.listenHost, port);
-    const published = {
-      reports: at(ports.reports),
-      discovery: at(ports.discovery),
-      provisioner: at(ports.provisioner),
-    };
-    files.push(file('compose', composeYaml(directory, published)));
+  const files = [...keptIfPresent, file('publicKey', rawPublicKey(signingKey.key).toString('hex'))];
+  if (preset.hasToken) {
+    const token = await issueUnlimitedToken(authority.certificatePem, secret, signingKey, options);
+    files.push(file('token', token), file('userData', userData(network, token)));
   }
-  const copies = keepEdits(directory, [...files, ...(runtime === 'systemd' ? unitFiles() : [])], now);
+  for (const { path, text } of settings) files.push({ path, text, isPrivate: false });
+  if (preset.helper === 'starter') files.push({ ...file('helper', helperScript), isProgram: true });
+  if (layout === 'compose') files.push(file('compose', composeYaml(directory, publishedPorts(network))));
+
+  const units = runtime === 'systemd' ? unitFiles() : [];
+  const copies = keepEdits(directory, [...files, ...units], preset.removedFiles, now);
   for (const each of files) await writeAtomically(each, force);
-  for (const name of ['digestKey', 'token'] as const) copyOwner(path('signingKey'), path(name));
+  for (const each of preset.removedFiles) rmSync(each);
+  copyOwner(path('signingKey'), path('digestKey'));
+  if (preset.hasToken) copyOwner(path('signingKey'), path('token'));
   if (runtime === 'kubernetes') await createKubernetesFiles(directory);
-  return copies;
+  return { isNew, preset, settings, copies };
 }
 
-function forContainer(program: Program, text: string, secretsDir: string | undefined): string {
-  const file = new SettingsFile(program, text, systemDirectory, 'flat');
-  file.moveReferences('compose', (name) => placeOf(name, 'compose'));
-  file.useContainer();
-  // Unlike the other paths, this one is already relative to the container's directory.
-  if (program === 'provisioner' && secretsDir !== undefined) file.document.set('secrets_dir', secretsDir);
-  return String(file);
+async function issueUnlimitedToken(
+  authorityPem: string,
+  secret: Secret,
+  signingKey: SigningKey,
+  { revocations, now }: SiteOptions,
+): Promise<string> {
+  if ((await revocations?.read())?.hasToken)
+    revocations?.warn(
+      `${sitePaths.token} was revoked, and is replaced with a valid token; revoke that too if the site must have none`,
+    );
+  const nowSeconds = Math.floor(now.getTime() / 1000);
+  const expiresAt = nowSeconds + lifetimeDays.token * 86_400;
+  const pin = pinOf(new X509Certificate(authorityPem));
+  return await mintProvisioningToken({ secret, ...pin, expiresAt }, signingKey, nowSeconds);
+}
+
+function publishedPorts({ listenHost }: SiteNetwork): PublishedPorts {
+  const at = (port: number) => formatHostPort(listenHost, port);
+  return { reports: at(ports.reports), discovery: at(ports.discovery), provisioner: at(ports.provisioner) };
 }
 
 /** The site would start without its store. */
@@ -213,7 +192,7 @@ function refuseConflicts(directory: string, layout: SiteLayout, force: boolean):
       : `and ${existing.length - 1} more of the site's files already exist`;
   throw new CommandError(
     `${existing[0]} ${subject}. Nothing was changed. To renew certificates or add a host name, use "slipway certs renew". ` +
-      'Otherwise choose another directory, or pass --force to replace the settings and the helper, keeping a copy of each.',
+      'Otherwise choose another directory, or pass --force to reset the settings that init writes, keeping a copy of each file.',
   );
 }
 
@@ -226,29 +205,6 @@ function refuseUnmounted(directory: string): void {
     throw new CommandError(
       `${directory} has files that the containers would not see. Nothing was changed. To use them, move ${moves.join(', ')}.`,
     );
-}
-
-/** An existing site keeps these settings: a change could lock its nodes out, or give their names away. */
-function keptSettings(path: string, runtime: Runtime): KeptSettings {
-  const fresh = { nodeKeys: 'optional', dataDir: runtime === 'manual' ? 'data' : undefined };
-  try {
-    if (!existsSync(path)) return fresh;
-    const {
-      node_keys: mode = 'off',
-      data_dir: dataDir,
-      cluster,
-    } = readConfigFile({
-      path,
-      namedBy: undefined,
-    }).settings;
-    return {
-      cluster,
-      nodeKeys: mode === 'off' || mode === false ? 'off' : mode === 'required' ? mode : 'optional',
-      dataDir: dataDir === 'data' ? fresh.dataDir : typeof dataDir === 'string' ? dataDir : undefined,
-    };
-  } catch {
-    return fresh;
-  }
 }
 
 async function readIfExists(path: string): Promise<string | undefined> {

@@ -1,4 +1,4 @@
-// Copies the files whose content `init --force` is about to change.
+// Copies the files that `init --force` is about to change or remove.
 
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -7,15 +7,25 @@ import { decodeToken } from '../../../shared/trust/compact-token.js';
 import type { NewFile } from '../../files/write.js';
 import { siteDirectories } from '../file-table.js';
 
-/** Returns the paths of the copies, which are in a new private directory of the site. */
-export function keepEdits(site: string, files: readonly NewFile[], now: Date): string[] {
+/**
+ * Returns the paths of the copies, which are in a new private directory of the site.
+ *
+ * @param removed the paths of files that are copied whatever their content is
+ */
+export function keepEdits(
+  site: string,
+  files: readonly NewFile[],
+  removed: readonly string[],
+  now: Date,
+): string[] {
   const edited = files.filter(
     ({ path, text }) => existsSync(path) && comparable(readFileSync(path, 'utf8')) !== comparable(text),
   );
-  if (edited.length === 0) return [];
+  const paths = [...edited.map(({ path }) => path), ...removed];
+  if (paths.length === 0) return [];
   mkdirSync(join(site, siteDirectories.replaced), { recursive: true });
   const directory = mkdtempSync(join(site, siteDirectories.replaced, `${now.toISOString().slice(0, 10)}-`));
-  return edited.map(({ path }) => {
+  return paths.map((path) => {
     const copy = join(directory, basename(path));
     copyFileSync(path, copy);
     return copy;

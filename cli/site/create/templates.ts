@@ -7,39 +7,39 @@ import { sitePaths } from '../file-table.js';
 import { ports, type SiteNetwork } from '../network.js';
 
 /** Returns discovery.yaml. */
-export function discoveryYaml(network: SiteNetwork): string {
+export function discoveryYaml(network: SiteNetwork, name?: string): string {
   return `# Discovery tracks the nodes that are waiting to be provisioned.
 # Relative paths are resolved from this file's directory.
 
-listen_nodes: ${address(network.listenHost, ports.reports)}
+${siteSetting(name)}listen_nodes: ${address(network.listenHost, ports.reports)}
 listen: ${address(network.listenHost, ports.discovery)}
 ${commonSettings('discovery', network)}`;
 }
 
-/** The provisioner's settings that `--force` keeps. */
-export interface KeptSettings {
-  readonly nodeKeys: string;
-  /** Undefined for the default directory. */
+/** The provisioner's settings that differ between sites. An undefined one is left out. */
+export interface ProvisionerChoices {
+  readonly name?: string | undefined;
+  readonly nodeKeys: string | undefined;
   readonly dataDir: string | undefined;
-  /** Without it, a member would start with an empty store of its own. */
-  readonly cluster?: unknown;
   /** Set if the site publishes its profiles. */
   readonly secretsDir?: string | undefined;
+  /** False if the site has no unlimited token. */
+  readonly hasToken?: boolean;
 }
 
 /**
- * Returns provisioner.yaml.
+ * Returns provisioner.yaml, without the recommended settings.
  *
- * @param directory the absolute path of the helper's directory
+ * @param helperDirectory the absolute path of the starter helper's directory, if the site has that helper
  */
 export function provisionerYaml(
   network: SiteNetwork,
-  directory: string,
-  { nodeKeys, dataDir, cluster, secretsDir }: KeptSettings,
+  helperDirectory: string | undefined,
+  { name, nodeKeys, dataDir, secretsDir, hasToken = true }: ProvisionerChoices,
 ): string {
-  const database = cluster ? `cluster: ${JSON.stringify(cluster)}\n` : '';
-  const data =
-    dataDir === undefined ? '' : `data_dir: ${dataDir === 'data' ? dataDir : yamlValue(dataDir)}\n`;
+  const data = dataDir === undefined ? '' : `data_dir: ${dataDir}\n`;
+  const expiryFiles = [...(hasToken ? [sitePaths.token] : []), sitePaths.operatorCert, sitePaths.viewerCert];
+  const fallback = helperDirectory === undefined ? '' : ", or else the helper's reply";
   const profiles =
     secretsDir === undefined
       ? `profiles: ${sitePaths.profiles}`
@@ -47,24 +47,21 @@ export function provisionerYaml(
 publish: true
 # A revision can read every file in this directory, and no other file.
 secrets_dir: ${yamlValue(secretsDir)}`;
-  return `# The provisioner gives each new node its profile, or else the helper's reply.
+  return `# The provisioner gives each new node its profile${fallback}.
 # Relative paths are resolved from this file's directory.
 
-listen: ${address(network.listenHost, ports.provisioner)}
+${siteSetting(name)}listen: ${address(network.listenHost, ports.provisioner)}
 ${commonSettings('provisioner', network)}
 discovery: ${address(network.localHost, ports.discovery)}
 # The address at which nodes reach discovery, for user data that an admin creates on another machine.
 node_discovery: ${yamlValue(network.reportAddress)}
-${data}${database}# Long enough for slow activation hooks and for a reboot.
+${data}# Long enough for slow activation hooks and for a reboot.
 confirm_timeout: 10m
 # A node rolls an update back unless it can connect to discovery within this time after the hooks. 0s turns this off.
 reconnect_timeout: 2m
 
 ${profiles}
-# Runs for nodes that match no profile.
-# This is a command line, so the path is absolute. Update it if you move the directory.
-helper: ${yamlValue(quoteWord(join(directory, sitePaths.helper)))}
-
+${helperSetting(helperDirectory)}
 # The CAs that sign the nodes' TLS and SSH host certificates. "slipway ca show" prints what clients need.
 certificates:
   ca_cert: ${sitePaths.nodeCa}
@@ -81,32 +78,35 @@ jwt_signing_key: ${sitePaths.signingKey}
 token_file: ${sitePaths.secret}
 # Keeps a copy of the store from revealing short secrets in delivered files.
 digest_key_file: ${sitePaths.digestKey}
-# Binds each name to the key of the first machine that enrols with it: off, optional or required.
-# "optional" also serves older agents, which have no key. Set "required" once every agent has one.
-node_keys: ${nodeKeys}
-# A node that was absent from a rollout receives the update if it returns within this time. 0s turns this off.
+${nodeKeysSetting(nodeKeys)}# A node that was absent from a rollout receives the update if it returns within this time. 0s turns this off.
 update_catch_up: 30d
 # Nodes keep the original of each file that Slipway replaces, and restore it when their profile drops the file.
 keep_originals: true
 # Further credentials whose coming expiry is reported.
-expiry_files: [${sitePaths.token}, ${sitePaths.operatorCert}, ${sitePaths.viewerCert}]
+expiry_files: [${expiryFiles.join(', ')}]
 # With features.pki, a node may request only its own name. List patterns here to allow more.
 cert_allowed_names: []
 `;
 }
 
+/** The local agent's token on a site that has no unlimited one. The operator creates it. */
+export const localTokenFile = 'node.jwt';
+
 /** Returns agent.yaml for an unprivileged agent on the site's own machine. */
-export function agentYaml(network: SiteNetwork): string {
+export function agentYaml(network: SiteNetwork, hasToken: boolean): string {
   // The provisioner dials the source address of the agent's reports, which is 127.0.0.1 for all of 127.0.0.0/8.
   const source = network.listenHost === '::1' ? '::1' : '127.0.0.1';
   const listen = network.isLoopback
     ? `# Used only without call_home.\nlisten: ${address(source, ports.agent)}\n`
     : '';
+  const token = hasToken
+    ? `jwt_file: ${sitePaths.token}`
+    : `# To run this agent, first create a limited token with "slipway token provisioning".\njwt_file: ${localTokenFile}`;
   return `# An agent for trying the site on this machine. It needs no root and writes only below this directory.
 # For other machines, run "slipway user-data", which takes the discovery address from this file.
 
 discovery: ${yamlValue(network.reportAddress)}
-jwt_file: ${sitePaths.token}
+${token}
 # Hold a stream to discovery instead of listening, and keep it for operator commands.
 call_home: true
 call_home_keep_open: true
@@ -149,9 +149,11 @@ runcmd:
 }
 
 /** Returns the starter profiles. The domain .invalid is reserved, so they match no real machine. */
-export function profilesYaml(isPublishing: boolean): string {
+export function profilesYaml(isPublishing: boolean, hasHelper: boolean): string {
+  const unmatched = hasHelper ? `goes to ${sitePaths.helper}` : 'waits';
+  const fallback = hasHelper ? 'running the helper' : 'letting them wait';
   const effect = isPublishing ? 'Publish changes with "slipway apply"' : 'Changes apply without a restart';
-  return `# Profiles decide what each node receives. The first match wins, and a node without one goes to ${sitePaths.helper}.
+  return `# Profiles decide what each node receives. The first match wins, and a node without one ${unmatched}.
 # ${effect}. Try them with: slipway profiles render web-1.example.invalid
 # See docs/guides/write-profiles.md in the Slipway package.
 
@@ -174,7 +176,7 @@ profiles:
     match: { identity: "db-*.example.invalid" }
     # A relative path is resolved from the agent's config_dir.
     files: [{ path: role, content: "database\\n" }]
-  # To refuse all other nodes instead of running the helper:
+  # To refuse all other nodes instead of ${fallback}:
   # - { name: others, match: { identity: "*" }, refuse: not in the inventory }
 `;
 }
@@ -198,6 +200,27 @@ printf '{
   ]
 }\n' "$identity"
 `;
+
+function siteSetting(name: string | undefined): string {
+  if (name === undefined) return '';
+  return `# The site's name. It selects the provisioner's store, so it cannot change.\nsite: ${yamlValue(name)}\n`;
+}
+
+function helperSetting(directory: string | undefined): string {
+  if (directory === undefined) return '';
+  return `# Runs for nodes that match no profile.
+# This is a command line, so the path is absolute. Update it if you move the directory.
+helper: ${yamlValue(quoteWord(join(directory, sitePaths.helper)))}
+`;
+}
+
+function nodeKeysSetting(mode: string | undefined): string {
+  if (mode === undefined) return '';
+  return `# Binds each name to the key of the first machine that enrols with it: off, optional or required.
+# "optional" also serves older agents, which have no key. Set "required" once every agent has one.
+node_keys: ${mode}
+`;
+}
 
 function commonSettings(service: 'discovery' | 'provisioner', network: SiteNetwork): string {
   return `monitor_host: ${yamlValue(network.listenHost)}

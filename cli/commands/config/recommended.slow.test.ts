@@ -1,0 +1,24 @@
+import { appendFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+
+test('config check lists the recommended settings that a site lacks, except guards that are turned off', async () => {
+  const site = testFolder();
+  await slipway(['init', site, '--host', '127.0.0.1']);
+  const argv = ['config', 'check', 'provisioner', join(site, 'provisioner.yaml')];
+  const lacking = async (env = {}) => {
+    const { recommended, ...rest } = JSON.parse((await slipway([...argv, '--json'], { env })).out);
+    expect(rest).toEqual({ ok: true, problems: [], warnings: [] });
+    return recommended.map(({ setting }: { setting: string }) => setting);
+  };
+
+  expect(await slipway(argv)).toEqual({
+    code: 0,
+    out: expect.stringMatching(/^ok: .*\n {2}empty_store: closed\n {4}An empty store /s),
+    err: '',
+  });
+  expect(await lacking()).toEqual(['publish', 'node_keys', 'empty_store', 'backup_within', 'features.jwt']);
+  appendFileSync(join(site, 'provisioner.yaml'), 'backup_within: 0s\n');
+  expect(await lacking({ SLIPWAY_EMPTY_STORE: 'open' })).toEqual(['publish', 'node_keys', 'features.jwt']);
+});

@@ -1,0 +1,67 @@
+// Formats what `init --force` has changed in an existing site.
+
+import { basename, resolve } from 'node:path';
+import { misplacedContent } from '../../../shared/config/misplaced.js';
+import { joinWords } from '../../../shared/process/shell-words.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import type { CreatedSite } from '../../site/create/create-site.js';
+import { sitePaths } from '../../site/file-table.js';
+import { secretsReminder } from '../../site/kubernetes/reminder.js';
+import { siteFile } from '../../site/layout.js';
+import type { Runtime } from '../../site/runtime/runtime.js';
+
+const maxValueLength = 200;
+const hidden = '(not shown)';
+
+/** Returns the changed settings, the copies of the old files, and the steps that the changes need. */
+export function describeChanges(site: string, created: CreatedSite, runtime: Runtime): string {
+  const { settings, preset, copies } = created;
+  const lines = settings.flatMap(({ path, changes }) => {
+    if (changes.length === 0) return [];
+    const rows = changes.map(
+      ({ setting, before, after }) =>
+        `  ${setting}: ${formatValue(setting, before)} -> ${formatValue(setting, after)}`,
+    );
+    return [`Changed in ${path}:`, ...rows];
+  });
+  lines.push(lines.length === 0 ? 'No setting was reset.' : 'All other settings were kept.');
+  for (const path of preset.removedFiles) lines.push(`Removed ${path}`);
+  for (const copy of copies) lines.push(`Kept the old version as ${copy}`);
+  if (runtime === 'kubernetes') lines.push(...secretsReminder(site));
+  if (runtime !== 'systemd') lines.push('Restart the services.');
+  lines.push(...revocationSteps(site, copies, preset.removedFiles));
+  return `\n${lines.map(printable).join('\n')}\n`;
+}
+
+function revocationSteps(site: string, copies: readonly string[], removed: readonly string[]): string[] {
+  const holder = [sitePaths.token, sitePaths.userData].find((name) => removed.includes(siteFile(site, name)));
+  const copy = copies.find((path) => basename(path) === holder);
+  if (copy === undefined) return [];
+  const list = siteFile(site, sitePaths.revokedTokens);
+  return [
+    '',
+    'The unlimited token stays valid, as does each earlier one. Revoke it once no image or user data needs it:',
+    '',
+    `  ${joinWords(['slipway', 'token', 'revoke', resolve(copy), '--revoked-tokens', list])}`,
+  ];
+}
+
+/** No setting that `init` writes takes a secret, but a command's arguments or a value in the wrong place can be one. */
+function formatValue(setting: string, value: unknown): string {
+  if (value === undefined) return '(not set)';
+  if ([value].flat().some(mayBeSecret)) return hidden;
+  const text = setting === 'helper' ? withoutArguments(String(value)) : JSON.stringify(value);
+  return text.length > maxValueLength ? `${text.slice(0, maxValueLength)}...` : text;
+}
+
+function mayBeSecret(value: unknown): boolean {
+  if (typeof value === 'object') return value !== null;
+  const text = String(value);
+  const isRandom = /^[\w+=-][\w+/=-]{19,}$/.test(text);
+  return isRandom || misplacedContent(text) !== undefined;
+}
+
+function withoutArguments(command: string): string {
+  const [program = ''] = /^(?:'[^']*'|[^\s=])*/.exec(command.trim()) ?? [];
+  return program === command.trim() ? program : `${program} ${hidden}`;
+}

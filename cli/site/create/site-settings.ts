@@ -1,0 +1,157 @@
+// Builds a site's settings files. An existing file is edited, so it keeps every setting that `init` does not write.
+
+import { join } from 'node:path';
+import { loadSettingsOnly } from '../../../services/provisioner/config.js';
+import { parseConfig } from '../../../shared/config/config-file.js';
+import { loadConfig } from '../../../shared/config/load.js';
+import { unknownKeys } from '../../../shared/config/unknown-keys.js';
+import { ConfigError } from '../../../shared/config-error.js';
+import { CommandError } from '../../command-error.js';
+import { sitePaths } from '../file-table.js';
+import { placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.js';
+import type { SiteNetwork } from '../network.js';
+import { type RecommendedSetting, recommendedSettings } from '../recommended-settings.js';
+import type { Runtime } from '../runtime/runtime.js';
+import { settingsSchemas } from '../settings.js';
+import { type SettingChange, SettingsEditor, valueAt } from '../settings-editor.js';
+import { type Program, SettingsFile } from '../settings-file.js';
+import type { ExistingFile } from './existing-settings.js';
+import type { Preset } from './preset.js';
+import { agentYaml, discoveryYaml, provisionerYaml } from './templates.js';
+
+export interface SettingsPlan {
+  /** An absolute path. */
+  readonly site: string;
+  readonly layout: SiteLayout;
+  readonly runtime: Runtime;
+  readonly network: SiteNetwork;
+  readonly preset: Preset;
+  /** Set if the site publishes its profiles. */
+  readonly secretsDir: string | undefined;
+}
+
+export interface BuiltSettings {
+  readonly path: string;
+  readonly text: string;
+  /** Empty for a new file. */
+  readonly changes: readonly SettingChange[];
+}
+
+/** `init` writes these only into a new file, because they select the store. */
+const storeSettings = ['site', 'data_dir'];
+
+/** `init` does not write the key if the file has one of its settings, which the operator has chosen instead. */
+const alternatives: Readonly<Record<string, readonly string[]>> = {
+  token_file: ['token'],
+  jwt_signing_key: ['jwt_signing_token'],
+  'certificates.ca_cert': ['certificates.vault.url'],
+  'certificates.ca_key': ['certificates.vault.url'],
+  'features.ed25519': ['features.jwt'],
+};
+
+/** @throws CommandError if an existing file would be invalid */
+export function buildSettings(
+  program: Program,
+  existing: ExistingFile | undefined,
+  plan: SettingsPlan,
+): BuiltSettings {
+  const path = siteFile(plan.site, sitePaths[program], plan.layout);
+  const template = new SettingsEditor(templateOf(program, plan, existing === undefined));
+  const editor = existing?.editor ?? template;
+  if (existing !== undefined) {
+    for (const setting of template.names())
+      if (!isKept(setting, editor, plan.preset)) editor.copy(setting, template);
+    if (program === 'provisioner') removeObsolete(editor, plan);
+  }
+  if (program === 'provisioner') adopt(editor, plan.preset.recommended);
+  const text = String(editor);
+  if (existing === undefined) return { path, text, changes: [] };
+  assertValid(program, text, path, existing);
+  return { path, text, changes: editor.changes };
+}
+
+function isKept(setting: string, { values }: SettingsEditor, { hasToken }: Preset): boolean {
+  const has = (name: string) => valueAt(values, name) !== undefined;
+  if (storeSettings.includes(setting) || alternatives[setting]?.some(has)) return true;
+  // Without the unlimited token, the operator supplies the local agent's token.
+  if (setting === 'jwt_file' && !hasToken)
+    return has(setting) && !String(values.jwt_file).endsWith(sitePaths.token);
+  // The template has "publish" only if the site publishes, or is to be switched.
+  if (setting === 'publish') return false;
+  return has(setting) && recommendedSettings.some((each) => [each.setting, each.replaces].includes(setting));
+}
+
+function removeObsolete(editor: SettingsEditor, { preset, runtime, secretsDir }: SettingsPlan): void {
+  if (secretsDir !== undefined) editor.delete('profiles');
+  if (preset.helper === 'removed') editor.delete('helper');
+  // Only a site that is started by hand can write to its own directory.
+  if (runtime !== 'manual' && editor.values.data_dir === 'data') editor.delete('data_dir');
+}
+
+function adopt(editor: SettingsEditor, recommended: readonly RecommendedSetting[]): void {
+  for (const { setting, value, reason, replaces } of recommended) {
+    editor.set(setting, value, reason);
+    if (replaces !== undefined) editor.delete(replaces);
+  }
+}
+
+function templateOf(program: Program, plan: SettingsPlan, isNewFile: boolean): string {
+  const text = flatTemplateOf(program, plan, isNewFile);
+  if (plan.layout === 'flat') return text;
+  const file = new SettingsFile(program, text, systemDirectory, 'flat');
+  file.moveReferences('compose', (name) => placeOf(name, 'compose'));
+  file.useContainer();
+  // Unlike the other paths, this one is already relative to the container's directory.
+  if (program === 'provisioner' && plan.secretsDir !== undefined)
+    file.document.set('secrets_dir', plan.secretsDir);
+  return String(file);
+}
+
+function flatTemplateOf(program: Program, plan: SettingsPlan, isNewFile: boolean): string {
+  const { network, preset } = plan;
+  if (program === 'discovery') return discoveryYaml(network, preset.name);
+  if (program === 'agent') return agentYaml(network, preset.hasToken);
+  const helperDirectory = plan.layout === 'flat' ? plan.site : join(systemDirectory, 'provisioner');
+  // An existing file without the setting has its default, and a change could lock its nodes out.
+  const starterNodeKeys = isNewFile ? 'optional' : 'off';
+  const adoptsNodeKeys = preset.recommended.some(({ setting }) => setting === 'node_keys');
+  return provisionerYaml(network, preset.helper === 'starter' ? helperDirectory : undefined, {
+    name: preset.name,
+    nodeKeys: adoptsNodeKeys ? undefined : starterNodeKeys,
+    dataDir: plan.runtime === 'manual' ? 'data' : undefined,
+    secretsDir: plan.secretsDir,
+    hasToken: preset.hasToken,
+  });
+}
+
+/** Checks the settings, but not the files that they name, which `init` may be about to write. */
+function assertValid(program: Program, text: string, path: string, { editor, lineOf }: ExistingFile): void {
+  try {
+    loadConfig({
+      schema: settingsSchemas[program],
+      service: program,
+      source: { file: path, env: {} },
+      file: { ...parseConfig(text, path), lineOf },
+      ignoredChoriaKeys: program === 'provisioner' ? toleratedKeys(editor, path) : [],
+    });
+  } catch (cause) {
+    if (!(cause instanceof ConfigError)) throw cause;
+    const { message } = new ConfigError(path, cause.problems);
+    throw new CommandError(
+      `the settings that --force keeps would be invalid: ${message}\nNothing was changed. Correct or remove them, and repeat the command.`,
+      { cause },
+    );
+  }
+}
+
+/** Returns the unknown settings that the provisioner accepts in the file on disk, which are those of Choria. */
+function toleratedKeys({ values }: SettingsEditor, path: string): string[] {
+  const unknown = unknownKeys(values, settingsSchemas.provisioner);
+  try {
+    loadSettingsOnly({ file: path, env: {} });
+    return unknown;
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return unknown.filter((key) => !error.problems.some((problem) => key.startsWith(problem.path)));
+  }
+}

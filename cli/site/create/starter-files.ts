@@ -1,0 +1,39 @@
+// Decides whether a site has the unlimited token and the starter helper. No setting marks a production site, so the
+// site's own files and settings decide.
+
+import { existsSync } from 'node:fs';
+import { basename } from 'node:path';
+import { ignoreErrors } from '../../../shared/errors.js';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
+import { splitWords } from '../../../shared/process/shell-words.js';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
+import { sitePaths } from '../file-table.js';
+import { hostPathOf, siteFile } from '../layout.js';
+import type { ExistingSettings } from './existing-settings.js';
+import { helperScript } from './templates.js';
+
+/** Returns true if an existing site has the unlimited token, or has lost the file that its settings still name. */
+export function hasUnlimitedToken(site: string, { provisioner, agent }: ExistingSettings): boolean {
+  const path = siteFile(site, sitePaths.token);
+  if (existsSync(path)) return !ignoreErrors(() => readProvisioningToken(textOf(path)).isLimited);
+  const named = [provisioner?.editor.values.expiry_files, agent?.editor.values.jwt_file].flat();
+  return named.some((each) => typeof each === 'string' && basename(each) === sitePaths.token);
+}
+
+/** Returns true if the `helper` setting runs the starter helper, or names the site's helper.sh, which is missing. */
+export function runsStarterHelper(site: string, command: unknown): boolean {
+  const [program, ...args] = ignoreErrors(() => splitWords(String(command ?? ''))) ?? [];
+  if (program === undefined || args.length > 0) return false;
+  const path = hostPathOf(site, program);
+  return existsSync(path) ? isStarterHelper(path) : path === siteFile(site, sitePaths.helper);
+}
+
+/** Ignores comments, which differ between releases. */
+export function isStarterHelper(path: string): boolean {
+  const withoutComments = (script: string) => script.replaceAll(/^#.*\n/gm, '');
+  return ignoreErrors(() => withoutComments(textOf(path))) === withoutComments(helperScript);
+}
+
+function textOf(path: string): string {
+  return readTextFile(path, maxFileBytes.credential, { regularOnly: true });
+}
