@@ -1,6 +1,5 @@
 // Prepares this host to run a site whose files are in place.
 
-import { systemClock } from '../../../shared/async/clock.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import type { Terminal } from '../../terminal.js';
 import { findUnreadable } from '../access/check.js';
@@ -39,5 +38,5 @@ export async function installSite(
     for (const { message } of await findUnreadable(site, service)) warn(message);
   if (runtime !== 'systemd') return;
   await startUnits();
-  await waitForServices(site, terminal, { clock: systemClock, hasFailed: hasUnitFailed });
+  await waitForServices(site, terminal, { hasFailed: hasUnitFailed });
 }

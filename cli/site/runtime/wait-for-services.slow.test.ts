@@ -4,7 +4,6 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { createSecureServer } from 'node:http2';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '../../../shared/async/clock.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
 import { freePorts } from '../../demo/launch/ports.js';
@@ -32,7 +31,7 @@ async function newSite() {
   const wait = async (options: Partial<WaitOptions> = {}, now = new Date()) => {
     const warnings: string[] = [];
     const terminal = { env: {}, err: (text: string) => void warnings.push(text), now: () => now };
-    await waitForServices(site, terminal, { clock: systemClock, hasFailed: async () => false, ...options });
+    await waitForServices(site, terminal, { hasFailed: async () => false, ...options });
     return warnings;
   };
   return { site, read, serve, wait };

@@ -2,8 +2,8 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { connect } from 'node:http2';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { TLSSocket } from 'node:tls';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
@@ -19,7 +19,6 @@ import { readSettings } from '../settings.js';
 type Output = Pick<Terminal, 'env' | 'err' | 'now'>;
 
 export interface WaitOptions {
-  readonly clock: Clock;
   /** Returns true if the service has stopped for good. */
   readonly hasFailed: (service: Service) => Promise<boolean>;
   /** For both services together. The default leaves time to load a large store. */
@@ -37,8 +36,8 @@ const retryMs = 250;
  * @throws CommandError if a unit fails, or does not answer in time
  */
 export async function waitForServices(site: string, terminal: Output, options: WaitOptions): Promise<void> {
-  const { clock, hasFailed, timeoutMs = defaultTimeoutMs } = options;
-  const deadline = clock.monotonic() + timeoutMs;
+  const { hasFailed, timeoutMs = defaultTimeoutMs } = options;
+  const deadline = performance.now() + timeoutMs;
   for (const service of services) {
     const certificate = certificateOf(site, service);
     if (certificate !== undefined && hasExpired(certificate, terminal)) {
@@ -49,9 +48,10 @@ export async function waitForServices(site: string, terminal: Output, options: W
     const address = contextOf(site)[service];
     while (!(await answers(address, certificate))) {
       if (await hasFailed(service)) throw unitError(service, 'has failed');
-      if (clock.monotonic() >= deadline)
+      if (performance.now() >= deadline)
         throw unitError(service, `did not answer at ${printable(address)} within ${timeoutMs / 1000} s`);
-      await sleep(clock, retryMs);
+      // Unlike the timers of systemClock, this one keeps the process alive.
+      await sleep(retryMs);
     }
   }
   await checkOperator(site, terminal);
