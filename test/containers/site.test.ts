@@ -98,6 +98,10 @@ describeWithCompose('a site in two containers', (command) => {
     await run(
       'slipway restore /srv/site.tar.gz /srv/drill/site; cd /srv/drill/site; docker compose down --volumes',
     );
+    await inSite('git init -q; git add -A; git checkout-index --all --prefix=/srv/clone/site/');
+    await expect(run('cd /srv/clone/site; docker compose down --volumes')).rejects.toThrow(
+      'SLIPWAY_DATA_VOLUME',
+    );
     expect(await inSite(inspect)).toBe('healthy true\n'.repeat(2));
     await inSite(block('deploy', 'slipway profiles check'));
     const first = certificate();

@@ -86,10 +86,14 @@ export class Site {
   /** The provisioner's address. */
   api = '';
 
-  /** Takes environment variables for the provisioner and for discovery. */
-  static async start(settings: Env = {}, discoverySettings: Env = {}): Promise<Site> {
+  /** Takes environment variables for the provisioner and for discovery, and further flags of `init`. */
+  static async start(
+    settings: Env = {},
+    discoverySettings: Env = {},
+    initFlags: readonly string[] = [],
+  ): Promise<Site> {
     const site = new Site();
-    await slipway(['init', site.directory, '--host', '127.0.0.1']);
+    await slipway(['init', site.directory, '--host', '127.0.0.1', ...initFlags]);
     const ports = await freePorts(['nodes', 'discovery', 'api']);
     const discovery = `127.0.0.1:${ports.discovery}`;
     site.nodes = `127.0.0.1:${ports.nodes}`;
