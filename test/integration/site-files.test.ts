@@ -418,7 +418,7 @@ describe('the Compose project', { tags: 'extended' }, () => {
   });
 
   // The compose file of a site from an earlier release names the volume itself.
-  const withoutEnv = `rm .env; sed -i 's/"[$]{SLIPWAY_DATA_VOLUME.*"/slipway-earlier/' docker-compose.yml`;
+  const withoutEnv = `rm .env; sed -i 's/[$]{SLIPWAY_DATA_VOLUME[^}]*}/slipway-earlier/' docker-compose.yml`;
 
   test.each([
     ['from init', 'true'],
