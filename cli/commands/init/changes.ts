@@ -17,6 +17,10 @@ const hidden = '(not shown)';
 export function describeChanges(site: string, created: CreatedSite, runtime: Runtime): string {
   const { settings, preset, copies } = created;
   const lines = settings.flatMap(({ path, changes }) => {
+    if (changes === undefined)
+      return [
+        `${path} was missing or empty, and has only the settings of init. Add your own again, such as join rules.`,
+      ];
     if (changes.length === 0) return [];
     const rows = changes.map(
       ({ setting, before, after }) =>

@@ -162,7 +162,9 @@ describe('slipway init --force on a production site', () => {
     const site = await newSite('--production', '--name', 'east');
     const before = site.read();
     rmSync(site.path());
-    expect(await site.force()).not.toContain('slipway identity open');
+    const out = await site.force();
+    expect(out).toContain(`${site.path()} was missing or empty`);
+    expect(out).not.toContain('slipway identity open');
     expect([site.read(), site.starterFiles()]).toEqual([before, []]);
   });
 });

@@ -33,8 +33,8 @@ export interface SettingsPlan {
 export interface BuiltSettings {
   readonly path: string;
   readonly text: string;
-  /** Empty for a new file. */
-  readonly changes: readonly SettingChange[];
+  /** Undefined for a new file. */
+  readonly changes: readonly SettingChange[] | undefined;
 }
 
 /** `init` writes these only into a new file, because they select the store. */
@@ -65,7 +65,7 @@ export function buildSettings(
   }
   if (program === 'provisioner') adopt(editor, plan.preset.recommended);
   const text = String(editor);
-  if (existing === undefined) return { path, text, changes: [] };
+  if (existing === undefined) return { path, text, changes: undefined };
   assertValid(program, text, path, existing);
   return { path, text, changes: editor.changes };
 }
