@@ -134,8 +134,8 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./commands/demo/command.js')).defineDemo,
       ),
       entry(
-        'restore <FILE> <DIR>',
-        'Restore a site from a backup',
+        'restore <FILE> [DIR]',
+        'Restore a site from a backup, or check the backup',
         async () => (await import('./commands/restore/command.js')).defineRestore,
       ),
       entry(

@@ -1,8 +1,8 @@
-// A temporary file without a name, which the system removes however the process ends.
+// A temporary file without a name, which the system removes however the process ends. Its content is encrypted with a key
+// that is only in memory, because NFS and FUSE give an unlinked file a hidden name, and a disk keeps freed blocks.
 
-import { createHash, randomUUID } from 'node:crypto';
-import { type FileHandle, open, unlink } from 'node:fs/promises';
-import { readRange } from '../../shared/files/chunks.js';
+import { createCipheriv, createDecipheriv, createHash, randomBytes, randomUUID } from 'node:crypto';
+import { appendFileSync, closeSync, ftruncateSync, openSync, readSync, unlinkSync } from 'node:fs';
 import type { Chunks } from './streams.js';
 
 /** A range of a spool. */
@@ -12,25 +12,35 @@ export interface Spooled {
   read(): Chunks;
 }
 
+const algorithm = 'aes-256-ctr';
+const chunkBytes = 512 << 10;
+
+/** Its I/O is synchronous, because the thread pool's latency would dominate for many small parts. */
 export class Spool {
-  readonly #file: FileHandle;
+  readonly #descriptor: number;
+  readonly #key = randomBytes(32);
+  #isOpen = true;
   #size = 0;
   #partStart = 0;
+  /** Includes discarded parts, so that no two share a key stream. */
+  #partNumber = 0;
   #hash = createHash('sha256');
+  #cipher = createCipheriv(algorithm, this.#key, counterOf(this.#partNumber));
 
-  private constructor(file: FileHandle) {
-    this.#file = file;
+  private constructor(descriptor: number) {
+    this.#descriptor = descriptor;
   }
 
   /** @param prefix the start of the path that the file has while it is still empty */
   static async use<T>(prefix: string, work: (spool: Spool) => Promise<T>): Promise<T> {
     const path = prefix + randomUUID();
-    const file = await open(path, 'ax+', 0o600);
+    const spool = new Spool(openSync(path, 'ax+', 0o600));
     try {
-      await unlink(path);
-      return await work(new Spool(file));
+      unlinkSync(path);
+      return await work(spool);
     } finally {
-      await file.close();
+      spool.#isOpen = false;
+      closeSync(spool.#descriptor);
     }
   }
 
@@ -39,33 +49,60 @@ export class Spool {
     return this.#size - this.#partStart;
   }
 
-  /** Adds to the current part. Calls must not overlap. */
-  async append(bytes: Buffer): Promise<void> {
+  /** Adds to the current part. */
+  append(bytes: Buffer): void {
     this.#hash.update(bytes);
     this.#size += bytes.length;
-    await this.#file.appendFile(bytes);
+    appendFileSync(this.#descriptor, this.#cipher.update(bytes));
   }
 
   /** Returns the current part, and starts the next one. */
   endPart(): Spooled {
     const start = this.#partStart;
     const size = this.partBytes;
+    const partNumber = this.#partNumber;
     const sha256 = this.#hash.digest('hex');
-    this.#partStart = this.#size;
-    this.#hash = createHash('sha256');
-    return { size, sha256, read: () => readRange(this.#file, start, size) };
+    this.#startPart();
+    return { size, sha256, read: () => this.#read(partNumber, start, size) };
   }
 
   /** Empties the current part. */
-  async discardPart(): Promise<void> {
+  discardPart(): void {
     this.#size = this.#partStart;
-    this.#hash = createHash('sha256');
-    await this.#file.truncate(this.#size);
+    this.#startPart();
+    ftruncateSync(this.#descriptor, this.#size);
   }
 
   /** Stores a stream as one part. */
-  async add(chunks: Chunks): Promise<Spooled> {
-    for await (const chunk of chunks) await this.append(chunk);
+  async add(chunks: Chunks | readonly Buffer[]): Promise<Spooled> {
+    for await (const chunk of chunks) this.append(chunk);
     return this.endPart();
   }
+
+  #startPart(): void {
+    this.#partStart = this.#size;
+    this.#partNumber += 1;
+    this.#hash = createHash('sha256');
+    this.#cipher = createCipheriv(algorithm, this.#key, counterOf(this.#partNumber));
+  }
+
+  async *#read(partNumber: number, start: number, size: number): Chunks {
+    const decipher = createDecipheriv(algorithm, this.#key, counterOf(partNumber));
+    for (let done = 0; done < size; ) {
+      // A stream can read ahead after its reader has stopped, when the descriptor may belong to another file.
+      if (!this.#isOpen) throw new Error('the temporary file is closed');
+      const buffer = Buffer.allocUnsafe(Math.min(chunkBytes, size - done));
+      const length = readSync(this.#descriptor, buffer, 0, buffer.length, start + done);
+      if (length === 0) throw new Error('the temporary file is truncated');
+      done += length;
+      yield decipher.update(buffer.subarray(0, length));
+    }
+  }
+}
+
+/** Returns a part's first counter block. The cipher counts in the bytes after the part's number. */
+function counterOf(partNumber: number): Buffer {
+  const block = Buffer.alloc(16);
+  block.writeUInt32BE(partNumber);
+  return block;
 }

@@ -1,4 +1,4 @@
-// Inspects and decompresses streams of bytes.
+// Inspects, converts and decompresses streams of bytes.
 
 import { pipeline } from 'node:stream';
 import { createGunzip, type Gunzip } from 'node:zlib';
@@ -33,6 +33,36 @@ export function isTar(start: Buffer): boolean {
 /** The reader of the result also receives the source's errors. */
 export function gunzip(source: Chunks): Gunzip {
   return pipeline(source, createGunzip({ chunkSize: 1 << 20 }), () => {});
+}
+
+/** Returns a web stream that reads from the source only on demand. */
+export function toWebStream(source: Chunks): ReadableStream<Uint8Array> {
+  const iterator = source[Symbol.asyncIterator]();
+  return new ReadableStream({
+    async pull(controller): Promise<void> {
+      const next = await iterator.next();
+      if (next.done) controller.close();
+      else controller.enqueue(next.value);
+    },
+    async cancel(): Promise<void> {
+      await iterator.return?.();
+    },
+  });
+}
+
+/** Joins small chunks until they have `minBytes`, for a reader with a high cost for each chunk. */
+export async function* batched(source: Chunks, minBytes: number): Chunks {
+  let batch: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of source) {
+    batch.push(chunk);
+    bytes += chunk.length;
+    if (bytes < minBytes) continue;
+    yield Buffer.concat(batch);
+    batch = [];
+    bytes = 0;
+  }
+  if (bytes > 0) yield Buffer.concat(batch);
 }
 
 /** Passes a stream on, and reports the bytes that its reader has taken. */

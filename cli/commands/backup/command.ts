@@ -5,6 +5,7 @@ import { expandHome } from '../../../shared/files/home.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { addConnectionOptions } from '../../connection/options.js';
+import { collectKeyOption, type RecipientOptions, readRecipients } from '../../site/backup/age-keys.js';
 import { withProgress } from '../../site/backup/progress.js';
 import type { Backup, BackupOptions } from '../../site/backup/write-backup.js';
 import { writeBackup } from '../../site/backup/write-backup.js';
@@ -13,25 +14,35 @@ import { caKinds, sitePaths } from '../../site/file-table.js';
 import { findSite, siteOption } from '../../site/find.js';
 import type { Terminal } from '../../terminal.js';
 
-interface Options extends BackupOptions {
+interface Options extends Omit<BackupOptions, 'recipients'>, RecipientOptions {
   readonly site?: string;
 }
+
+/** Node secrets can be private keys, and a site can have one for each node. */
+const maxListedKeys = 50;
 
 export function defineBackup(backup: Command, terminal: Terminal): void {
   addConnectionOptions(backup, 'provisioner', '30s')
     .addOption(siteOption())
     .option('--force', 'replace FILE if it exists')
+    .option('--recipient <KEY>', 'encrypt to this age public key (repeatable)', collectKeyOption)
+    .option(
+      '--recipients-file <FILE>',
+      'encrypt to the age public keys in this file (repeatable)',
+      collectKeyOption,
+    )
     .addHelpText(
       'after',
       "\nWithout connection options, it uses the site's own address and operator certificate.",
     )
     .action(async (name: string, options: Options) => {
+      const recipients = await readRecipients(options, terminal);
       const site = findSite(options, terminal);
       const file = expandHome(name, terminal.env);
       const written = await withProgress(terminal, (output, progress) =>
-        writeBackup(site, file, options, output, progress),
+        writeBackup(site, file, { ...options, recipients }, output, progress),
       );
-      for (const line of summaryLines(site, written)) terminal.out(`${printable(line)}\n`);
+      for (const line of summaryLines(site, written, recipients)) terminal.out(`${printable(line)}\n`);
       const copies = written.keys.site;
       if (copies.length > 0 && !copies.includes(sitePaths.siteCaKey))
         terminal.err(
@@ -40,10 +51,17 @@ export function defineBackup(backup: Command, terminal: Terminal): void {
     });
 }
 
-function summaryLines(site: string, { file, counts, source, keys, leftOut }: Backup): string[] {
-  const list = (names: readonly string[]) => names.join(', ') || 'none';
+function summaryLines(
+  site: string,
+  { file, counts, source, keys, leftOut }: Backup,
+  recipients: readonly string[],
+): string[] {
+  const encryption =
+    recipients.length === 0
+      ? 'is not encrypted. To encrypt it, pass --recipient'
+      : `is encrypted with age for ${count(recipients.length, 'recipient')}`;
   return [
-    `Backed up ${site} to ${file}. It has private keys and is not encrypted.`,
+    `Backed up ${site} to ${file}. It has private keys and ${encryption}.`,
     `  files: ${counts.files}`,
     `  store: ${count(counts.records, 'node record')}, ${count(counts.keyedEntries, 'keyed entry', 'keyed entries')} and ${count(counts.events, 'event')}, from ${source}`,
     'Private keys in the backup:',
@@ -52,4 +70,9 @@ function summaryLines(site: string, { file, counts, source, keys, leftOut }: Bac
     'Left out:',
     ...leftOut.map((each) => `  ${each}`),
   ];
+}
+
+function list(names: readonly string[]): string {
+  const shown = names.slice(0, maxListedKeys).join(', ') || 'none';
+  return names.length > maxListedKeys ? `${shown} and ${names.length - maxListedKeys} more` : shown;
 }

@@ -8,7 +8,9 @@ import { expandHome } from '../../../shared/files/home.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, UsageError } from '../../command-error.js';
+import { collectKeyOption, readIdentities } from '../../site/backup/age-keys.js';
 import { cancelOnStop, withProgress } from '../../site/backup/progress.js';
+import { checkDecryption, type Decryption } from '../../site/backup/read-archive.js';
 import { isIncidental } from '../../site/backup/site-contents.js';
 import { removeAbandonedStaging } from '../../site/backup/staging.js';
 import { nameCas, readRotations } from '../../site/ca/rotation.js';
@@ -23,8 +25,15 @@ import { assertSystemdSite } from '../../site/runtime/systemd.js';
 import { isPublishing, readSettings } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
 
+interface Options extends Omit<RestoreOptions, 'decryption'> {
+  readonly identity?: readonly string[];
+  readonly dryRun?: true;
+}
+
 export function defineRestore(restore: Command, terminal: Terminal): void {
   restore
+    .option('--identity <FILE>', 'decrypt with the age keys in this file (repeatable)', collectKeyOption)
+    .option('--dry-run', 'check in a temporary directory that the backup gives a working site; needs no DIR')
     .option(
       '--systemd',
       'also install and start the services as systemd units; needs root, and /etc/slipway as DIR',
@@ -46,17 +55,20 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
     .addOption(
       new Option('--no-cluster', "use data_dir instead of the backup's database").conflicts('clusterUrlFile'),
     )
-    .action(async (name: string, directory: string, options: RestoreOptions) => {
+    .action(async (name: string, directory: string | undefined, options: Options) => {
+      if (options.dryRun) {
+        const archive = findArchive(name, terminal);
+        const decryption = await prepareDecryption(archive, options, terminal);
+        if (directory !== undefined)
+          terminal.err('warning: a dry run checks only the backup, not DIR or the options for it\n');
+        return (await import('./dry-run.js')).runDryRun(archive, decryption, terminal);
+      }
+      if (directory === undefined) return restore.error("error: missing required argument 'DIR'");
       if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');
-      const [file, site] = [
-        resolve(expandHome(name, terminal.env)),
-        resolve(expandHome(directory, terminal.env)),
-      ];
-      const stats = statSync(file, { throwIfNoEntry: false });
-      if (stats?.isDirectory())
-        throw new UsageError(`${file} is a directory. If it is an unpacked backup, pack it with tar first.`);
-      if (!stats?.isFile()) throw new UsageError(`${file} does not exist, or is not a regular file`);
+      const file = findArchive(name, terminal);
+      const site = resolve(expandHome(directory, terminal.env));
       if (options.systemd) assertSystemdSite(site);
+      const decryption = await prepareDecryption(file, options, terminal);
       removeAbandonedStaging(site, terminal);
       const present = (existsSync(site) ? readdirSync(site) : []).filter(
         (each) => !isIncidental(each) && resolve(site, each) !== file,
@@ -66,7 +78,9 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
           `${site} is not empty. Nothing was changed. To replace the site there and keep a copy of it, pass --force.`,
         );
       const restored = await withProgress(terminal, (output, shown) =>
-        cancelOnStop(output, shown, (progress) => restoreSite(file, site, options, output, progress)),
+        cancelOnStop(output, shown, (progress) =>
+          restoreSite(file, site, { ...options, decryption }, output, progress),
+        ),
       );
       const context = await saveSiteContext(contextOf(site), {
         directory: site,
@@ -76,6 +90,30 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
       await installSite(site, restored.runtime, terminal, restored.readers);
       terminal.out(nextSteps(site, restored, context));
     });
+}
+
+/** Returns the absolute path. */
+function findArchive(name: string, terminal: Terminal): string {
+  const file = resolve(expandHome(name, terminal.env));
+  const stats = statSync(file, { throwIfNoEntry: false });
+  if (stats?.isDirectory())
+    throw new UsageError(`${file} is a directory. If it is an unpacked backup, pack it with tar first.`);
+  if (!stats?.isFile()) throw new UsageError(`${file} does not exist, or is not a regular file`);
+  return file;
+}
+
+async function prepareDecryption(
+  file: string,
+  { identity = [] }: Options,
+  terminal: Terminal,
+): Promise<Decryption | undefined> {
+  const identities = await readIdentities(identity, terminal);
+  const decryption = await withProgress(terminal, (_, progress) =>
+    checkDecryption(file, identities, progress.step('Checking the encryption')),
+  );
+  if (decryption === undefined && identities.length > 0)
+    terminal.err(`warning: ${printable(file)} is not encrypted, so --identity was not used\n`);
+  return decryption;
 }
 
 function nextSteps(

@@ -7,7 +7,7 @@ import { z } from 'zod';
 import type { ReportBytes } from '../../../services/provisioner/offline/restore.js';
 import { tryParseJson } from '../../../shared/json.js';
 import type { Spooled } from '../../files/spool.js';
-import { type Chunks, metered } from '../../files/streams.js';
+import { batched, type Chunks, metered } from '../../files/streams.js';
 import { services } from '../file-table.js';
 import { assertWithinLimits, type BackupSize } from './limits.js';
 
@@ -15,6 +15,7 @@ export const archivePaths = { manifest: 'slipway-backup.json', store: 'store.jso
 
 const format = 1;
 const blockBytes = 512;
+const chunkBytes = 256 << 10;
 
 const isSitePath = (path: string) =>
   path.startsWith(`${archivePaths.site}/`) && !/\0|\/\.{0,2}(\/|$)/.test(path);
@@ -62,8 +63,10 @@ export function packArchive(
   report: ReportBytes,
 ): Chunks {
   const total = entries.reduce((sum, { size }) => sum + size, 0);
-  const tar = metered(tarOf(entries, about), (bytes) => report(Math.min(bytes, total), total));
-  return pipeline(tar, createGzip({ chunkSize: 256 << 10 }), () => {});
+  const tar = metered(batched(tarOf(entries, about), chunkBytes), (bytes) =>
+    report(Math.min(bytes, total), total),
+  );
+  return pipeline(tar, createGzip({ chunkSize: chunkBytes }), () => {});
 }
 
 async function* tarOf(entries: readonly ArchiveEntry[], about: Omit<Manifest, 'format' | 'files'>): Chunks {

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
+import { maxNodeSecrets } from '../../../services/provisioner/configuration/profiles/secret-values.js';
 import { assertWithinLimits, limitWarnings } from './limits.js';
 
 test.each([
-  ['files', 20_000, '20000 files'],
+  ['files', 520_000, '520000 files'],
   ['directories', 20_000, '20000 directories'],
-  ['siteBytes', 2 ** 30, '1 GiB'],
+  ['siteBytes', 2 * 2 ** 30, '2 GiB'],
   ['storeBytes', 16 * 2 ** 30, '16 GiB'],
 ])('warns from four fifths of the limit on %s, and fails only above it', (measure, max, text) => {
   const size = (used: number) => ({ files: 0, directories: 0, siteBytes: 0, storeBytes: 0, [measure]: used });
@@ -13,4 +14,9 @@ test.each([
   expect(limitWarnings(size(threshold))).toEqual([expect.stringContaining(`80% of the limit of ${text}`)]);
   expect(() => assertWithinLimits(size(max))).not.toThrow();
   expect(() => assertWithinLimits(size(max + 1))).toThrow(`exceeds the limit of ${text}`);
+});
+
+test('has room for five full directories of node secrets beside the other files', () => {
+  const size = { files: 5 * maxNodeSecrets.files + 20_000, siteBytes: 5 * maxNodeSecrets.bytes + 2 ** 29 };
+  expect(() => assertWithinLimits(size)).not.toThrow();
 });

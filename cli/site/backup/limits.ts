@@ -28,9 +28,10 @@ const ofStore = {
 };
 
 const limits: readonly Limit[] = [
-  { ...ofSite, measure: 'files', max: 20_000, text: '20000 files' },
+  // Five full directories of node secrets, and 20,000 other files.
+  { ...ofSite, measure: 'files', max: 520_000, text: '520000 files' },
   { ...ofSite, measure: 'directories', max: 20_000, text: '20000 directories' },
-  { ...ofSite, measure: 'siteBytes', max: 2 ** 30, text: '1 GiB' },
+  { ...ofSite, measure: 'siteBytes', max: 2 * 2 ** 30, text: '2 GiB' },
   { ...ofStore, measure: 'storeBytes', max: 16 * 2 ** 30, text: '16 GiB' },
 ];
 const warningPercent = 80;

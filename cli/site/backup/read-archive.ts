@@ -1,16 +1,18 @@
 // Verifies and unpacks a backup, also one that was repacked. Only the manifest decides its files and their modes.
 
 import { createHash } from 'node:crypto';
-import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, closeSync, mkdirSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { ReadEntry } from 'tar';
 import type { ReportBytes } from '../../../services/provisioner/offline/restore.js';
-import { errorCode, messageOf } from '../../../shared/errors.js';
+import { errorCode, ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { readRange } from '../../../shared/files/chunks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError } from '../../command-error.js';
+import { type Chunks, isGzip, metered } from '../../files/streams.js';
 import { archivePaths, type Manifest, parseManifest } from './archive.js';
+import { DecryptionError, decrypt, isEncrypted, isEncryptedBackup } from './encryption.js';
 import { readTar, type TarLimits, type TarSource, type TarVisitor } from './tar-file.js';
 
 type ListedFile = Manifest['files'][number];
@@ -21,20 +23,32 @@ interface FoundManifest {
   readonly text: string;
 }
 
+/** The means to read an encrypted archive. */
+export interface Decryption {
+  readonly identities: readonly string[];
+  readonly plaintextBytes: number;
+}
+
 interface VerifyOptions {
   readonly into?: string | undefined;
   readonly report?: ReportBytes | undefined;
 }
 
 /** These leave room for the directories and the metadata files that repacking adds to the largest backup. */
-const tarLimits: TarLimits = { entries: 200_000, bytes: 18 * 2 ** 30 };
-const maxManifestBytes = 16 << 20;
+const tarLimits: TarLimits = { entries: 1_200_000, bytes: 22 * 2 ** 30 };
+/** Enough for the most files, each with a node's longest name. */
+const maxManifestBytes = 256 << 20;
+const tarHeaderBytes = 512;
 const regularTypes: readonly string[] = ['File', 'OldFile', 'ContiguousFile'];
 /** The files that macOS and Windows add to folders and archives. */
 const desktopMetadata = /^(?:\._.*|\.DS_Store|Thumbs\.db|desktop\.ini)$/s;
 
-/** Returns true if the file has a backup's manifest. */
-export function isArchive(file: string): Promise<boolean> {
+/** Returns true if the file has a backup's manifest, or if `slipway backup` has encrypted it. */
+export async function isArchive(file: string): Promise<boolean> {
+  const start = ignoreErrors(() => readStart(file)) ?? Buffer.alloc(0);
+  if (isEncryptedBackup(start)) return true;
+  // A tar header has zero bytes, so this saves parsing each of a site's text files.
+  if (!isGzip(start) && !start.includes(0)) return false;
   return withFile(file, findManifest).then(
     () => true,
     () => false,
@@ -42,13 +56,46 @@ export function isArchive(file: string): Promise<boolean> {
 }
 
 /**
+ * Decrypts the whole file and discards the result, so that a wrong key or a damaged file is found before any write.
+ *
+ * @returns undefined if the file is not encrypted
+ * @throws CommandError, or a system error
+ */
+export function checkDecryption(
+  file: string,
+  identities: readonly string[],
+  report: ReportBytes,
+): Promise<Decryption | undefined> {
+  return withFile(file, async ({ size, read }) => {
+    if (!(await isEncrypted(read()))) return undefined;
+    const ciphertext = metered(read(), (bytes) => report(bytes, size));
+    let plaintextBytes = 0;
+    try {
+      for await (const chunk of decrypt(ciphertext, identities)) plaintextBytes += chunk.length;
+    } catch (cause) {
+      throw cause instanceof DecryptionError ? unusable(file, cause.message, cause) : cause;
+    }
+    return { identities, plaintextBytes };
+  });
+}
+
+/**
  * Checks every entry against the manifest.
  *
  * @param into an empty directory that receives the files, with mode 0600
+ * @param decryption the result of {@link checkDecryption}
  * @throws CommandError, or a system error
  */
-export function readArchive(file: string, into?: string, report?: ReportBytes): Promise<Manifest> {
-  return withFile(file, (source) => verifyArchive(file, source, { into, report }));
+export function readArchive(
+  file: string,
+  into?: string,
+  report?: ReportBytes,
+  decryption?: Decryption,
+): Promise<Manifest> {
+  return withFile(file, (stored) => {
+    const source = decryption === undefined ? stored : decrypted(stored, decryption);
+    return verifyArchive(file, source, { into, report });
+  });
 }
 
 /** Like {@link readArchive}, for any source. @param file its name in messages */
@@ -69,7 +116,25 @@ export async function verifyArchive(
     const why = /^(Z|TAR)_/.test(errorCode(cause) ?? '')
       ? `it is truncated, altered or not a backup (${messageOf(cause)})`
       : messageOf(cause);
-    throw new CommandError(printable(`cannot use ${file}: ${why}. Nothing was changed.`), { cause });
+    throw unusable(file, why, cause);
+  }
+}
+
+function unusable(file: string, why: string, cause: unknown): CommandError {
+  return new CommandError(printable(`cannot use ${file}: ${why}. Nothing was changed.`), { cause });
+}
+
+function decrypted(source: TarSource, { identities, plaintextBytes }: Decryption): TarSource {
+  return { size: plaintextBytes, read: (): Chunks => decrypt(source.read(), identities) };
+}
+
+function readStart(path: string): Buffer {
+  const descriptor = openSync(path, 'r');
+  try {
+    const start = Buffer.allocUnsafe(tarHeaderBytes);
+    return start.subarray(0, readSync(descriptor, start));
+  } finally {
+    closeSync(descriptor);
   }
 }
 
@@ -106,7 +171,7 @@ class ManifestFinder implements TarVisitor {
   }
 
   #read(prefix: string, entry: ReadEntry): void {
-    if (entry.size > maxManifestBytes) throw new Error('its manifest exceeds the limit of 16 MiB');
+    if (entry.size > maxManifestBytes) throw new Error('its manifest exceeds the limit of 256 MiB');
     const chunks: Buffer[] = [];
     entry.on('end', () => {
       this.found = { prefix, text: Buffer.concat(chunks).toString() };

@@ -53,12 +53,12 @@ export async function readStore(
 ): Promise<SpooledStore> {
   let parser = new SnapshotParser();
   const newSink = async (): Promise<SnapshotSink> => {
-    await spool.discardPart();
+    spool.discardPart();
     parser = new SnapshotParser();
     const report = progress.step('Reading the store');
     return async (bytes) => {
       parser.push(bytes);
-      await spool.append(bytes);
+      spool.append(bytes);
       assertWithinLimits({ storeBytes: spool.partBytes });
       report(spool.partBytes);
     };

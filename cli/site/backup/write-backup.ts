@@ -1,6 +1,14 @@
 // Writes the backup of a site's directory and store.
 
-import { createReadStream, existsSync, realpathSync, renameSync, rmSync, statSync } from 'node:fs';
+import {
+  createReadStream,
+  existsSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Progress } from '../../../services/provisioner/offline/restore.js';
@@ -15,10 +23,11 @@ import { Spool, type Spooled } from '../../files/spool.js';
 import { metered } from '../../files/streams.js';
 import { assertNoneExist } from '../../files/write.js';
 import type { Terminal } from '../../terminal.js';
-import { findReaders } from '../access/grant.js';
-import { sitePaths } from '../file-table.js';
+import { findReaders, type Readers } from '../access/grant.js';
+import { type Service, sitePaths } from '../file-table.js';
 import { layoutOf, mounts, stagingPrefix } from '../layout.js';
 import { type ArchiveEntry, archivePaths, packArchive, sizeOf } from './archive.js';
+import { encrypt } from './encryption.js';
 import { findKeys, type HeldKeys } from './held-keys.js';
 import { assertWithinLimits, limitWarnings } from './limits.js';
 import { cancelOnStop } from './progress.js';
@@ -29,6 +38,8 @@ import { createStaging, removeAbandonedStaging } from './staging.js';
 
 export interface BackupOptions extends ConnectionOptions {
   readonly force?: true;
+  /** Valid age recipients. Without any, the archive is not encrypted. */
+  readonly recipients: readonly string[];
 }
 
 export interface Backup {
@@ -48,6 +59,11 @@ interface BackupJob {
   readonly terminal: Terminal;
   readonly progress: Progress;
 }
+
+/** A stream costs more time than the content of a file up to this size. */
+const maxUnstreamedBytes = 64 << 10;
+/** The probe for access has limits on its time and its output. */
+const maxProbedEntries = 20_000;
 
 /**
  * Builds and verifies the archive in files without names, so that not even a crash leaves their keys behind.
@@ -97,7 +113,7 @@ async function pack(
 ): Promise<{ archive: Spooled; backup: Backup }> {
   const created = terminal.now().toISOString();
   const contents = await listSite(site);
-  const readers = findReaders(site, [...contents.files, ...contents.directories]);
+  const readers = findAllReaders(site, [...contents.files, ...contents.directories]);
   const describe = (name: string) => {
     const { size, mode } = statSync(join(site, name));
     return {
@@ -115,7 +131,8 @@ async function pack(
   assertWithinLimits(sizeOf(files, directories));
   // The copies cannot change between their checksums and the packing.
   const copies: ArchiveEntry[] = [];
-  for (const each of files) copies.push({ ...each, ...(await copy(join(site, each.name), input)) });
+  for (const each of files)
+    copies.push({ ...each, ...(await copy(join(site, each.name), each.size, input)) });
   const source = await readStore(site, input, options, terminal, progress);
   if (source.isAbsent && existsSync(file))
     throw new CommandError(`${file} was kept, because the site has no store: ${source.from} does not exist`);
@@ -133,13 +150,22 @@ async function pack(
   return { archive, backup: { file, counts, source: source.from, keys, leftOut } };
 }
 
-/** Copies the archive, because Node.js cannot give a name to an open file. */
+function findAllReaders(site: string, names: readonly string[]): Readers {
+  const readers = new Map<string, readonly Service[]>();
+  for (let start = 0; start < names.length; start += maxProbedEntries)
+    for (const [name, services] of findReaders(site, names.slice(start, start + maxProbedEntries)))
+      readers.set(name, services);
+  return readers;
+}
+
+/** Copies the archive to its file, and encrypts it on the way if there are recipients. */
 async function save(archive: Spooled, { file, options, progress }: BackupJob): Promise<void> {
   const report = progress.step('Saving the archive');
   const staging = createStaging(dirname(file));
   try {
-    const staged = join(staging, 'backup.tar.gz');
-    const chunks = metered(archive.read(), (bytes) => report(bytes, archive.size));
+    const staged = join(staging, 'backup');
+    const plaintext = metered(archive.read(), (bytes) => report(bytes, archive.size));
+    const chunks = options.recipients.length === 0 ? plaintext : encrypt(plaintext, options.recipients);
     await writeFile(staged, chunks, { flag: 'wx', mode: 0o600, flush: true });
     if (!options.force) await assertNoneExist([file]);
     renameSync(staged, file);
@@ -149,9 +175,9 @@ async function save(archive: Spooled, { file, options, progress }: BackupJob): P
   await syncFolder(dirname(file));
 }
 
-async function copy(from: string, to: Spool): Promise<Spooled> {
+async function copy(from: string, size: number, to: Spool): Promise<Spooled> {
   try {
-    return await to.add(createReadStream(from));
+    return await to.add(size <= maxUnstreamedBytes ? [readFileSync(from)] : createReadStream(from));
   } catch (cause) {
     if (errorCode(cause) !== 'EACCES') throw cause;
     throw new CommandError(

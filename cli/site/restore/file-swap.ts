@@ -15,6 +15,9 @@ import { dirname, join } from 'node:path';
 import { syncFolder } from '../../../shared/files/replace-file.js';
 import { copyOwner } from '../../files/write.js';
 
+/** A file system commits concurrent syncs together. */
+const maxConcurrentSyncs = 64;
+
 export class FileSwap {
   readonly #site: string;
   readonly #aside: string;
@@ -54,6 +57,18 @@ export class FileSwap {
 
   /** Durably moves an entry of `staged` into the site. It never writes through a link. */
   async install(staged: string, name = ''): Promise<void> {
+    const installed: string[] = [];
+    this.#place(staged, name, installed);
+    for (let start = 0; start < installed.length; start += maxConcurrentSyncs)
+      await Promise.all(installed.slice(start, start + maxConcurrentSyncs).map(syncFolder));
+  }
+
+  undo(): void {
+    for (const step of this.#undo.splice(0).reverse()) step();
+  }
+
+  /** @param installed receives the new path of each entry */
+  #place(staged: string, name: string, installed: string[]): void {
     const [from, to] = [join(staged, name), join(this.#site, name)];
     const stats = statSync(from);
     if (stats.isDirectory()) {
@@ -62,16 +77,12 @@ export class FileSwap {
         this.makeDirectory(to, stats.mode);
         copyOwner(from, to);
       }
-      for (const child of readdirSync(from)) await this.install(staged, join(name, child));
+      for (const child of readdirSync(from)) this.#place(staged, join(name, child), installed);
     } else {
       this.remove(name);
       this.#move(from, to);
     }
-    await syncFolder(to);
-  }
-
-  undo(): void {
-    for (const step of this.#undo.splice(0).reverse()) step();
+    installed.push(to);
   }
 
   #move(from: string, to: string): void {

@@ -24,7 +24,7 @@ import { CommandError, UsageError } from '../../command-error.js';
 import type { Terminal } from '../../terminal.js';
 import type { Readers } from '../access/grant.js';
 import { archivePaths, type Manifest } from '../backup/archive.js';
-import { readArchive } from '../backup/read-archive.js';
+import { type Decryption, readArchive } from '../backup/read-archive.js';
 import { storeOf } from '../backup/site-store.js';
 import { createStaging } from '../backup/staging.js';
 import { type Service, services, siteDirectories, sitePaths } from '../file-table.js';
@@ -53,6 +53,8 @@ export interface RestoreOptions {
   readonly clusterUrlFile?: string;
   /** False for `--no-cluster`. */
   readonly cluster: boolean;
+  /** Set if the archive is encrypted. */
+  readonly decryption?: Decryption | undefined;
 }
 
 export interface RestoredSite {
@@ -115,7 +117,12 @@ export function newRestoreId(now: Date): string {
 
 async function restoreStaged(job: RestoreJob): Promise<RestoredSite> {
   const { id, file, site, staging, aside, options, terminal, progress } = job;
-  const manifest = await readArchive(file, staging, progress.step('Unpacking the archive'));
+  const manifest = await readArchive(
+    file,
+    staging,
+    progress.step('Unpacking the archive'),
+    options.decryption,
+  );
   const oldStore = isSite(site) ? await inspectReplacedSite(site, terminal) : undefined;
   const oldFiles = await replacedEntries(site);
   const staged = join(staging, archivePaths.site);

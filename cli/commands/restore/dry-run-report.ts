@@ -1,0 +1,54 @@
+// Formats the result of `slipway restore --dry-run`.
+
+import type { ProfileFacts, StoreFacts } from '../../../services/provisioner/offline/inspect-restore.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
+import { count } from '../../../shared/text.js';
+import type { DryRun } from '../../site/restore/dry-run.js';
+
+/** Returns the lines for standard output, which may contain a backup's unprintable text. */
+export function dryRunLines({ manifest, provisioner, problems }: DryRun, isEncrypted: boolean): string[] {
+  const { created, directory, release, files, leftOut } = manifest;
+  const facts: [label: string, value: string][] = [
+    ['site', `${provisioner?.name ?? 'unknown'}, from ${directory}`],
+    ['taken', `${created}, by Slipway ${release}`],
+    ['encrypted', isEncrypted ? 'yes' : 'no'],
+    // One entry is the store.
+    ['files', `${files.length - 1}`],
+    ...storeFacts(provisioner?.store),
+    ...profileFacts(provisioner?.profiles),
+  ];
+  if (provisioner?.usesVault) facts.push(['node CA', 'in Vault, which was not contacted']);
+  if (problems.length === 0) facts.push(['keys', 'they match their certificates, and the chains verify']);
+  return [
+    'The backup has:',
+    ...facts.map(([label, value]) => `  ${`${label}:`.padEnd(14)}${value}`),
+    'It left out:',
+    ...leftOut.map((each) => `  ${each}`),
+    ...(problems.length === 0 ? ['The backup would give a working site. Nothing was changed.'] : []),
+  ];
+}
+
+function storeFacts(store: StoreFacts | undefined): [string, string][] {
+  if (store === undefined) return [['store', 'not loaded']];
+  return [
+    ['names', `${store.boundNames} bound, ${store.retiredNames} retired`],
+    ['node records', `${store.records}`],
+  ];
+}
+
+function profileFacts(profiles: ProfileFacts | undefined): [string, string][] {
+  if (profiles === undefined) return [['profiles', 'none loaded']];
+  const { publication, secrets, nodeSecretFiles } = profiles;
+  const origin =
+    publication === undefined
+      ? 'the profiles file'
+      : `revision ${shortRevision(publication.id)}, which ${publication.by} published at ${new Date(publication.at).toISOString()}`;
+  const detail =
+    nodeSecretFiles === undefined
+      ? 'outside the site and not checked'
+      : `with ${count(nodeSecretFiles, 'file')} for single nodes`;
+  return [
+    ['profiles', `${profiles.count}, from ${origin}`],
+    ['secrets', nodeSecretFiles === 0 ? `${secrets}` : `${secrets}, ${detail}`],
+  ];
+}

@@ -1,0 +1,39 @@
+// Loads the settings and files of a restored site's discovery. Unlike `config check`, it opens no listener.
+
+import { existsSync } from 'node:fs';
+import { isAbsolute } from 'node:path';
+import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { ConfigSource } from '../../../shared/config/load.js';
+import { ConfigError, collectProblems, type Problem } from '../../../shared/config-error.js';
+import { messageOf } from '../../../shared/errors.js';
+import { loadTls } from '../../../shared/grpc/server/load-tls.js';
+import { warningsTo } from '../../../shared/process/config-check.js';
+import { openStatementFile } from '../../../shared/tls/ca-statement-file.js';
+import { RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
+import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
+
+/** @throws ConfigError with each problem that would prevent the start */
+export async function checkDiscoveryFiles(
+  source: ConfigSource,
+  clock: Clock,
+  warn: (warning: string) => void,
+): Promise<void> {
+  const { config } = loadDiscoveryConfig(source);
+  const log = warningsTo('discovery', warn);
+  const problems: Problem[] = [];
+  const tls = await collectProblems(problems, loadTls(config.tls, { service: 'discovery', clock, log }));
+  tls?.files.close();
+  const revoked = await collectProblems(problems, RevokedTokens.open(config.revoked_tokens, { clock, log }));
+  revoked?.close();
+  const statements = await collectProblems(problems, openStatementFile(config.ca_statements, { clock, log }));
+  statements?.close();
+  if (config.jwt_verify_cert !== undefined)
+    await VerificationKeySource.open(config.jwt_verify_cert, { clock, warn }).catch((error: unknown) =>
+      problems.push({ path: 'jwt_verify_cert', message: messageOf(error) }),
+    );
+  for (const target of config.targets)
+    if (isAbsolute(target) && !existsSync(target))
+      problems.push({ path: 'targets', message: `${target} does not exist` });
+  if (problems.length > 0) throw new ConfigError('the configuration of discovery', problems);
+}
