@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { create, extract } from 'tar';
 import { expect, test, vi } from 'vitest';
+import { assertWithinLimits } from '../../cli/site/backup/limits.js';
 import { readArchive } from '../../cli/site/backup/read-archive.js';
 import { readRotations, rotationSteps, saveRotation } from '../../cli/site/ca/rotation.js';
 import { createRotation, currentCa, missingWrites } from '../../cli/site/ca/rotation-files.js';
@@ -24,6 +25,7 @@ import { type CaKind, caKinds } from '../../cli/site/file-table.js';
 import { siteFile } from '../../cli/site/layout.js';
 import { createApp } from '../../services/provisioner/app.js';
 import { loadProvisionerConfig } from '../../services/provisioner/config.js';
+import { maxNodeSecrets } from '../../services/provisioner/configuration/profiles/secret-values.js';
 import { sshAuthorityOf } from '../../services/provisioner/model/ca-approvals.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { describeBackups, siteToBackUp, storesOf } from '../support/backup-suite.js';
@@ -58,6 +60,11 @@ test('restores the files with their modes, and lists those that it left out', as
   await ok('restore', file, site);
   rmSync(join(site, 'data'), { recursive: true });
   expect(snapshot(site)).toEqual(before);
+});
+
+test('has room for five full directories of node secrets beside the other files', () => {
+  const size = { files: 5 * maxNodeSecrets.files + 20_000, siteBytes: 5 * maxNodeSecrets.bytes + 2 ** 29 };
+  expect(() => assertWithinLimits(size)).not.toThrow();
 });
 
 test('warns near the directory limit, and keeps the previous backup above it', async () => {

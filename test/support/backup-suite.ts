@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../cli/demo/launch/ports.js';
 import { siteFile } from '../../cli/site/layout.js';
+import { RevisionStore } from '../../services/provisioner/changes/revisions/revision-store.js';
 import { loadProvisionerConfig } from '../../services/provisioner/config.js';
 import { allPartitions } from '../../services/provisioner/model/partition.js';
 import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.js';
@@ -51,6 +52,19 @@ export async function storesOf(site: string, dataDir = join(site, 'data')): Prom
   const close = () => (closing ??= stores.close());
   onTestFinished(close);
   return { ...stores, close };
+}
+
+/** Makes a profiles file the current revision of a stopped site, without validating it. */
+export async function publishRevision(site: string, text: string): Promise<void> {
+  const stores = await storesOf(site);
+  const revisions = new RevisionStore(stores.keyed);
+  const bundle = {
+    profilesFile: 'profiles.yaml',
+    files: [{ path: 'profiles.yaml', content: Buffer.from(text) }],
+  };
+  const details = { id: '0123456789abcdef', by: 'ann', at: 0, commit: '', isUndo: false };
+  await revisions.publish(await revisions.history(), bundle, details, stores.events.logId);
+  await stores.close();
 }
 
 async function put({ keyed }: Stores, space: string, key: string, value: unknown): Promise<void> {

@@ -14,8 +14,7 @@ import { join } from 'node:path';
 import { create, extract } from 'tar';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { RevisionStore } from '../../../services/provisioner/changes/revisions/revision-store.js';
-import { siteToBackUp, storesOf } from '../../../test/support/backup-suite.js';
+import { publishRevision, siteToBackUp, storesOf } from '../../../test/support/backup-suite.js';
 import { snapshot } from '../../../test/support/directory-snapshot.js';
 import { type SlipwayOptions, slipway } from '../../../test/support/fakes/fake-terminal.js';
 import { checkedInRecord } from '../../../test/support/node-records.js';
@@ -68,15 +67,7 @@ async function siteWithSecrets() {
 
 async function publish(site: string, text: string): Promise<void> {
   editSettings(site, { publish: true, profiles: undefined, secrets_dir: join(site, 'secrets') });
-  const stores = await storesOf(site);
-  const revisions = new RevisionStore(stores.keyed);
-  const bundle = {
-    profilesFile: 'profiles.yaml',
-    files: [{ path: 'profiles.yaml', content: Buffer.from(text) }],
-  };
-  const details = { id: '0123456789abcdef', by: 'ann', at: 0, commit: '', isUndo: false };
-  await revisions.publish(await revisions.history(), bundle, details, stores.events.logId);
-  await stores.close();
+  await publishRevision(site, text);
 }
 
 /** Replaces a backup's settings, which `backup` itself would act on. */

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { maxNodeSecrets } from '../../../services/provisioner/configuration/profiles/secret-values.js';
 import { assertWithinLimits, limitWarnings } from './limits.js';
 
 test.each([
@@ -14,9 +13,4 @@ test.each([
   expect(limitWarnings(size(threshold))).toEqual([expect.stringContaining(`80% of the limit of ${text}`)]);
   expect(() => assertWithinLimits(size(max))).not.toThrow();
   expect(() => assertWithinLimits(size(max + 1))).toThrow(`exceeds the limit of ${text}`);
-});
-
-test('has room for five full directories of node secrets beside the other files', () => {
-  const size = { files: 5 * maxNodeSecrets.files + 20_000, siteBytes: 5 * maxNodeSecrets.bytes + 2 ** 29 };
-  expect(() => assertWithinLimits(size)).not.toThrow();
 });
