@@ -316,7 +316,7 @@ function checkAllowedName(pattern: string, context: z.RefinementCtx): void {
 }
 
 /** Choria Provisioner settings that Slipway ignores. */
-const ignoredChoriaKeys = [
+export const ignoredChoriaKeys: readonly string[] = [
   'broker_port',
   'broker_provisioning_password',
   'choria_insecure',

@@ -43,7 +43,7 @@ function newHost(compose: string) {
 }
 
 describeWithCompose('a site in two containers', (command) => {
-  test('renews a node before and after its restore', async () => {
+  test('renews a node before and after its restore, and gives no name away without its volume', async () => {
     const { root, run, inSite } = newHost(command.join(' '));
     await run(block('deploy', 'docker build'), projectRoot());
     const clock = new MovableClock(join(root, 'clock'));
@@ -70,19 +70,16 @@ describeWithCompose('a site in two containers', (command) => {
       expect(files.match(/^.*(key\.pem|seed)$/gm)?.sort()).toEqual(own);
     }
 
-    // Like most editors, this replaces the file.
     const profile = {
       name: 'web',
       match: { identity: 'web-*.example.net' },
       certificate: { directory: 'tls', lifetime: '10h' },
     };
-    await inSite(
-      `echo '${JSON.stringify({ profiles: [profile] })}' > edited; mv edited provisioner/profiles.yaml`,
-    );
-    await expect
-      .poll(() => inSite('docker compose logs provisioner'), patiently)
-      .toContain('profiles_reloaded');
-    boot(root, await run('slipway user-data'), clock);
+    writeFileSync(join(root, 'profiles.yaml'), JSON.stringify({ profiles: [profile] }));
+    await run(block('deploy', 'identity open'));
+    await run('slipway apply --yes');
+    const userData = await run('slipway user-data --uses 2');
+    const switchOff = boot(root, userData, clock);
     await expect.poll(() => run('slipway fleet --state confirmed'), patiently).toContain('web-1');
     const certificate = () => new X509Certificate(readFileSync(join(root, 'node/tls/cert.pem')));
     const renewal = async ({ serialNumber }: X509Certificate) => {
@@ -94,16 +91,17 @@ describeWithCompose('a site in two containers', (command) => {
       expect(certificate().verify(new X509Certificate(await run('slipway ca show')).publicKey)).toBe(true);
     };
 
-    await run(block('back-up-and-restore', 'slipway backup'));
+    for (const text of ['age-keygen', 'slipway backup', '--dry-run'])
+      await run(block('back-up-and-restore', text));
     await run(
-      'slipway restore /srv/site.tar.gz /srv/drill/site; cd /srv/drill/site; docker compose down --volumes',
+      'slipway restore /srv/site.age /srv/drill/site --identity /srv/backup.key; cd /srv/drill/site; docker compose down --volumes',
     );
     await inSite('git init -q; git add -A; git checkout-index --all --prefix=/srv/clone/site/');
     await expect(run('cd /srv/clone/site; docker compose down --volumes')).rejects.toThrow(
       'SLIPWAY_DATA_VOLUME',
     );
     expect(await inSite(inspect)).toBe('healthy true\n'.repeat(2));
-    await inSite(block('deploy', 'slipway profiles check'));
+    await inSite(block('deploy', 'slipway profiles check').replace(/^slipway profiles/m, `cd ${root}; $&`));
     const first = certificate();
     await run('slipway certs renew --host second.example.net');
     for (const port of [7410, 7420]) {
@@ -112,12 +110,28 @@ describeWithCompose('a site in two containers', (command) => {
     }
     await renewal(first);
 
-    await inSite('docker compose down --volumes; rm -r /srv/site /srv/config');
-    const second = certificate();
-    await run(block('back-up-and-restore', '--compose'));
-    await renewal(second);
-    expect(JSON.parse(await run('slipway status --json')).siteProblems.problems).toMatchObject([
-      { kind: 'ENROLMENT_CLOSED' },
+    await switchOff();
+    await inSite('docker compose down --volumes; docker compose up -d');
+    const stranger = join(root, 'stranger');
+    mkdirSync(stranger);
+    boot(stranger, userData, clock);
+    await expect.poll(() => run('slipway apply --yes').catch(() => ''), patiently).toContain('revision');
+    const refusals = () => run('slipway identity pending --json').catch(() => '');
+    await expect.poll(refusals, patiently).toContain('ENROLMENT_CLOSED');
+    const problems = async () => JSON.parse(await run('slipway status --json || true')).siteProblems.problems;
+    expect(await problems()).toMatchObject([
+      { advice: expect.stringMatching(/slipway restore.*identity open/) },
     ]);
+
+    await inSite('docker compose down');
+    const second = certificate();
+    await run(block('back-up-and-restore', '--compose').replace('--compose', '--compose --force'));
+    boot(root, userData, clock);
+    await expect.poll(refusals, patiently).toContain('KEY_MISMATCH');
+    await renewal(second);
+    expect(await problems()).toMatchObject([{ kind: 'ENROLMENT_CLOSED' }]);
+    await run('slipway apply --yes; slipway identity open');
+    expect(await problems()).toEqual([]);
+    expect(existsSync(join(stranger, 'node/tls'))).toBe(false);
   });
 });

@@ -19,7 +19,7 @@ import { commit, times } from './store-suite.js';
 import { temporaryDirectory } from './temporary-directory.js';
 
 /** Creates a site on free ports. `ok` runs a command that must succeed, and returns its output. */
-export async function siteToBackUp(url?: string) {
+export async function siteToBackUp(url?: string, initFlags: readonly string[] = []) {
   const root = temporaryDirectory();
   const [site, file, target] = [join(root, 'site'), join(root, 'site.tar.gz'), join(root, 'new/site')];
   const run = (...argv: string[]) =>
@@ -29,7 +29,7 @@ export async function siteToBackUp(url?: string) {
     expect(code, err).toBe(0);
     return out;
   };
-  await ok('init', site, '--host', '127.0.0.1');
+  await ok('init', site, '--host', '127.0.0.1', ...initFlags);
   const ports: Record<string, number> = await freePorts(['7410', '7412', '7420', '7430']);
   for (const name of ['site/discovery', 'site/provisioner', 'site/agent']) {
     const path = join(root, `${name}.yaml`);

@@ -85,10 +85,15 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
       const context = await saveSiteContext(contextOf(site), {
         directory: site,
         wanted: undefined,
+        restoreId: restored.id,
         env: terminal.env,
       });
-      await installSite(site, restored.runtime, terminal, restored.readers);
-      terminal.out(nextSteps(site, restored, context));
+      try {
+        await installSite(site, restored.runtime, terminal, restored.readers);
+      } finally {
+        // The site is restored even if a unit does not start.
+        terminal.out(nextSteps(site, restored, context));
+      }
     });
 }
 
@@ -147,7 +152,7 @@ ${kept.length === 0 ? '' : `The replaced data is kept in:\n${list(kept)}`}The ba
 ${list(leftOut)}
 ${caAdvice(site, newerCas)}
 If the certificates have expired or this host has a new name, run "slipway certs renew [--host NAME]".
-${runtime === 'systemd' ? 'The units are starting. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
+${runtime === 'systemd' ? 'The units are installed. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
 ${list([...start, ...select, 'slipway status'])}
 Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing. Repeat your changes since ${created}:
   approvals and retirements   slipway identity approve, retire and forget

@@ -36,6 +36,10 @@ interface StoreSource {
   readonly leftOut: readonly string[];
   /** True if the site has no store yet, so that the snapshot is empty. */
   readonly isAbsent?: boolean;
+  /** True if the provisioner has never had its store opened, so that the store may replace a lost one. */
+  readonly isNew?: boolean;
+  /** Set if a provisioner served the snapshot. */
+  readonly connection?: ConnectionOptions;
 }
 
 export interface SpooledStore extends StoreSource {
@@ -102,10 +106,12 @@ function fromProvisioner(
   terminal: Terminal,
   sink: SnapshotSink,
 ): Promise<StoreSource> {
-  return withProvisioner(options, terminal, async ({ transport, target }) => {
+  return withProvisioner(options, terminal, async ({ transport, target, client, call }) => {
     try {
       for await (const bytes of exportStore(transport, target.timeoutMs)) await sink(bytes);
-      return { from: `the provisioner at ${transport.address}`, leftOut: [] };
+      const from = `the provisioner at ${transport.address}`;
+      const { nodeKeys } = await call(client.getStatus, {});
+      return { from, leftOut: [], isNew: nodeKeys?.storeIsNew === true, connection: options };
     } catch (error) {
       throw error instanceof RpcError ? toCommandError(error, target) : error;
     }

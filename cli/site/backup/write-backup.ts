@@ -33,6 +33,7 @@ import { assertWithinLimits, limitWarnings } from './limits.js';
 import { cancelOnStop } from './progress.js';
 import { isArchive, verifyArchive } from './read-archive.js';
 import { readStore } from './read-store.js';
+import { recordBackup } from './record-backup.js';
 import { listSite } from './site-contents.js';
 import { createStaging, removeAbandonedStaging } from './staging.js';
 
@@ -81,10 +82,12 @@ export async function writeBackup(
   const job: BackupJob = { site, file, options, terminal, progress };
   removeAbandonedStaging(dirname(file), terminal);
   const prefix = join(dirname(file), stagingPrefix);
+  const startedAt = performance.now();
   return Spool.use(prefix, async (output) => {
-    const { archive, backup } = await Spool.use(prefix, (input) => pack(job, input, output));
+    const { archive, backup, connection } = await Spool.use(prefix, (input) => pack(job, input, output));
     await verifyArchive(file, archive, { report: progress.step('Verifying the archive') });
     await cancelOnStop(terminal, progress, (cancellable) => save(archive, { ...job, progress: cancellable }));
+    if (connection !== undefined) await recordBackup(connection, startedAt, terminal);
     return backup;
   });
 }
@@ -110,7 +113,7 @@ async function pack(
   { site, file, options, terminal, progress }: BackupJob,
   input: Spool,
   output: Spool,
-): Promise<{ archive: Spooled; backup: Backup }> {
+): Promise<{ archive: Spooled; backup: Backup; connection: ConnectionOptions | undefined }> {
   const created = terminal.now().toISOString();
   const contents = await listSite(site);
   const readers = findAllReaders(site, [...contents.files, ...contents.directories]);
@@ -136,6 +139,14 @@ async function pack(
   const source = await readStore(site, input, options, terminal, progress);
   if (source.isAbsent && existsSync(file))
     throw new CommandError(`${file} was kept, because the site has no store: ${source.from} does not exist`);
+  if (source.isNew && existsSync(file))
+    throw new CommandError(
+      `${file} was kept, because the site's store is new and may replace a lost one; see "slipway status"`,
+    );
+  if (source.isNew)
+    terminal.err(
+      `warning: the site's store is new and not yet open; if it replaces a lost one, keep your earlier backups\n`,
+    );
   const { records, rows, last, removed } = source.summary;
   const keys = findKeys(site, contents.files);
   const leftOut = [...source.leftOut, ...contents.leftOut];
@@ -147,7 +158,8 @@ async function pack(
   for (const warning of limitWarnings(sizeOf(entries, directories))) terminal.err(`warning: ${warning}\n`);
   const archive = await output.add(packArchive(entries, about, progress.step('Compressing')));
   const counts = { files: files.length, records, keyedEntries: rows, events: last - removed };
-  return { archive, backup: { file, counts, source: source.from, keys, leftOut } };
+  const backup = { file, counts, source: source.from, keys, leftOut };
+  return { archive, backup, connection: source.connection };
 }
 
 function findAllReaders(site: string, names: readonly string[]): Readers {

@@ -1,10 +1,9 @@
 // Builds a site's settings files. An existing file is edited, so it keeps every setting that `init` does not write.
 
 import { join } from 'node:path';
-import { loadSettingsOnly } from '../../../services/provisioner/config.js';
+import { ignoredChoriaKeys } from '../../../services/provisioner/config.js';
 import { parseConfig } from '../../../shared/config/config-file.js';
 import { loadConfig } from '../../../shared/config/load.js';
-import { unknownKeys } from '../../../shared/config/unknown-keys.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { CommandError } from '../../command-error.js';
 import { sitePaths } from '../file-table.js';
@@ -125,14 +124,14 @@ function flatTemplateOf(program: Program, plan: SettingsPlan, isNewFile: boolean
 }
 
 /** Checks the settings, but not the files that they name, which `init` may be about to write. */
-function assertValid(program: Program, text: string, path: string, { editor, lineOf }: ExistingFile): void {
+function assertValid(program: Program, text: string, path: string, { lineOf }: ExistingFile): void {
   try {
     loadConfig({
       schema: settingsSchemas[program],
       service: program,
       source: { file: path, env: {} },
       file: { ...parseConfig(text, path), lineOf },
-      ignoredChoriaKeys: program === 'provisioner' ? toleratedKeys(editor, path) : [],
+      ignoredChoriaKeys: program === 'provisioner' ? ignoredChoriaKeys : [],
     });
   } catch (cause) {
     if (!(cause instanceof ConfigError)) throw cause;
@@ -141,17 +140,5 @@ function assertValid(program: Program, text: string, path: string, { editor, lin
       `the settings that --force keeps would be invalid: ${message}\nNothing was changed. Correct or remove them, and repeat the command.`,
       { cause },
     );
-  }
-}
-
-/** Returns the unknown settings that the provisioner accepts in the file on disk, which are those of Choria. */
-function toleratedKeys({ values }: SettingsEditor, path: string): string[] {
-  const unknown = unknownKeys(values, settingsSchemas.provisioner);
-  try {
-    loadSettingsOnly({ file: path, env: {} });
-    return unknown;
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    return unknown.filter((key) => !error.problems.some((problem) => key.startsWith(problem.path)));
   }
 }

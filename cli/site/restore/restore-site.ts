@@ -6,6 +6,7 @@ import { join, relative } from 'node:path';
 import { parseDocument } from 'yaml';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
 import {
+  addRestoreId,
   loadPendingRestore,
   mergeIntoSnapshot,
   type Progress,
@@ -58,6 +59,7 @@ export interface RestoreOptions {
 }
 
 export interface RestoredSite {
+  readonly id: string;
   readonly manifest: Manifest;
   readonly runtime: Runtime;
   /** The access that the services had in the original, by the files' new paths. */
@@ -150,6 +152,7 @@ async function restoreStaged(job: RestoreJob): Promise<RestoredSite> {
   if (loaded !== undefined) rmSync(join(site, pendingRestoreFolder), { recursive: true });
   return {
     ...files,
+    id,
     manifest,
     newerCas,
     store: loaded?.store,
@@ -169,6 +172,8 @@ async function prepareSnapshot(
   if (old !== undefined && (isLoadedLater || newDataDir(job) !== old.dataDir))
     await mergeIntoSnapshot(path, old, progress);
   else if (isLoadedLater) await new SnapshotFile(path).validate(progress.step('Checking the store'));
+  // The pod that loads the snapshot chooses an ID of its own.
+  if (runtime === 'kubernetes') await addRestoreId(path, job.id);
 }
 
 /** Returns the place of the restored site's embedded store, if it has one and its settings can be read. */

@@ -65,6 +65,7 @@ export class RunningSite {
     const { operator } = this;
     await operator.run(guide('helm install'));
     await this.cluster.sync();
+    await this.output('identity', 'open');
     operator.write('secrets/shared', 'for-all');
     for (const name of nodes) operator.write(`secrets/own/${name}`, `for-${name}`);
     await this.refreshSecrets();

@@ -1,0 +1,31 @@
+// Reports a saved backup to the provisioner, which otherwise counts its changes as having none.
+
+import { status } from '@grpc/grpc-js';
+import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { toDuration } from '../../../shared/grpc/time.js';
+import { CommandError } from '../../command-error.js';
+import { withProvisioner } from '../../connection/connect.js';
+import type { ConnectionOptions } from '../../connection/options.js';
+import type { Terminal } from '../../terminal.js';
+
+/**
+ * Only warns if it fails, because the backup is complete.
+ *
+ * @param startedAt the value of `performance.now()` before the store was read
+ */
+export async function recordBackup(
+  connection: ConnectionOptions,
+  startedAt: number,
+  terminal: Terminal,
+): Promise<void> {
+  try {
+    await withProvisioner(connection, terminal, ({ call }) =>
+      call(BackupServiceService.recordBackup, { age: toDuration(Math.ceil(performance.now() - startedAt)) }),
+    );
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    if (error.cause instanceof RpcError && error.cause.code === status.UNIMPLEMENTED) return;
+    terminal.err(`warning: the backup is saved, but the site has not recorded it: ${error.message}\n`);
+  }
+}

@@ -1,0 +1,58 @@
+// Tests a production site whose database is emptied, or fails over.
+
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { freePorts } from '../../cli/demo/launch/ports.js';
+import { loseAndRestore, openWithNode, productionSite } from '../support/e2e/production-site.js';
+import { startService } from '../support/e2e/site-processes.js';
+import { sharedPostgres } from '../support/postgres/fixture.js';
+
+const postgres = sharedPostgres();
+
+test('an empty database gives no name away, and its backup brings the node back', {
+  timeout: 400_000,
+}, async () => {
+  const { name, url } = await postgres().createDatabase();
+  const site = await productionSite(url);
+  await loseAndRestore(site, async () => {
+    await postgres().sql(name, 'drop schema slipway_prod cascade');
+    rmSync(join(site.site, 'data'), { recursive: true });
+  });
+});
+
+test('the members of a restored cluster keep working through a failover', { timeout: 400_000 }, async () => {
+  const { name, url } = await postgres().createDatabase();
+  const site = await productionSite(url);
+  const { root, file, keyFile, ok, json, hasProblems, apply } = site;
+  const { services } = await openWithNode(site);
+  await services.provisioner.stop();
+  const moved = join(root, 'moved');
+  await ok('restore', file, moved, '--force', '--identity', keyFile);
+  await ok('context', 'use', 'moved');
+  const { api } = await freePorts(['api']);
+  const members = [
+    startService('provisioner', moved, { SLIPWAY_CLUSTER_NAME: 'a' }),
+    startService('provisioner', moved, {
+      SLIPWAY_CLUSTER_NAME: 'b',
+      SLIPWAY_LISTEN: `127.0.0.1:${api}`,
+      SLIPWAY_DATA_DIR: join(root, 'b'),
+    }),
+  ];
+  const reopen = async () => {
+    await hasProblems(['ENROLMENT_CLOSED']);
+    await apply();
+    await ok('identity', 'open');
+    await hasProblems([]);
+    await site.renews('real');
+  };
+  await reopen();
+
+  // This gives the log a new ID, as the promotion of a standby does.
+  await postgres().sql(name, 'update slipway_prod.log_head set last = last');
+  await reopen();
+  expect((await json('status')).cluster.members).toMatchObject(
+    members.map(() => ({ status: { ready: true } })),
+  );
+  expect(members.map((member) => member.output()).join()).toContain('event_log_replaced');
+});

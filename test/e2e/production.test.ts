@@ -1,0 +1,63 @@
+// Tests that a production site withstands the loss of its store, and a restored copy beside it.
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { freePorts } from '../../cli/demo/launch/ports.js';
+import { loseAndRestore, nodeName, openWithNode, productionSite } from '../support/e2e/production-site.js';
+import { startService } from '../support/e2e/site-processes.js';
+
+test('a lost data_dir gives no name away, and its backup brings the node back', {
+  timeout: 400_000,
+  tags: 'extended',
+}, async () => {
+  const site = await productionSite();
+  await loseAndRestore(site, () => rm(join(site.site, 'data'), { recursive: true }));
+});
+
+test('a copy changes neither its original nor a node, until it replaces the original', {
+  timeout: 400_000,
+}, async () => {
+  const site = await productionSite();
+  const { root, file, keyFile, run, ok, json, hasProblems, apply } = site;
+  const { services } = await openWithNode(site);
+  const directory = join(root, 'drill');
+  // The second restore finds the context of the first.
+  for (const flags of [[], ['--force']])
+    await ok('restore', file, directory, '--identity', keyFile, ...flags);
+  const inDrill = ['--context', 'drill'];
+  expect(await run('pause', ...inDrill)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('Nothing was changed'),
+  });
+  expect(await run('status', ...inDrill)).toMatchObject({ err: expect.stringContaining('can only read') });
+  expect((await json('status')).pause.paused).toBe(false);
+
+  const { api } = await freePorts(['api']);
+  const atCopy = [...inDrill, '--provisioner', `127.0.0.1:${api}`];
+  const copy = startService('provisioner', directory, { SLIPWAY_LISTEN: `127.0.0.1:${api}` });
+  await hasProblems(['ORIGINAL_RUNNING'], ...atCopy);
+  const files = [{ path: 'role', content: 'rehearsal' }];
+  const profiles = [{ name: 'web', match: { identity: '*' }, certificate: { directory: 'tls' }, files }];
+  writeFileSync(join(site.site, 'profiles.yaml'), JSON.stringify({ profiles }));
+  const role = () => readFileSync(join(root, 'real/node/role'), 'utf8');
+  expect(
+    (await run('apply', join(site.site, 'profiles.yaml'), '--yes', '--wait', '3s', ...atCopy)).code,
+  ).not.toBe(0);
+  await ok('identity', 'retire', nodeName, ...atCopy);
+  await site.renews('real');
+  expect(role).toThrow('ENOENT');
+
+  // The original leaves its entry at discovery, as a host that has lost power does.
+  await copy.stop();
+  await ok('restore', file, join(root, 'moved'), '--identity', keyFile);
+  await services.provisioner.stop('SIGKILL');
+  startService('provisioner', join(root, 'moved'));
+  await ok('context', 'use', 'moved');
+  await hasProblems(['ENROLMENT_CLOSED']);
+  await apply();
+  expect(role()).toBe('rehearsal');
+  // The context from before the restore works too.
+  await ok('identity', 'open', '--context', 'prod');
+});
