@@ -1,8 +1,10 @@
 // Runs `init --production --systemd` and `restore --systemd` on a machine with systemd.
 
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { Container, docker } from './container.js';
+import { blocksOf } from './machines.js';
 
 const network = `slipway-production-${process.pid}`;
 const site = new Container({
@@ -26,6 +28,23 @@ afterAll(async () => {
 test('init returns when the services answer, and opens the new store', async () => {
   expect(await site.run(`${init} --name east`)).not.toContain('identity open');
   expect(await site.run('slipway identity open')).toBe('Enrolment was already open.');
+});
+
+test("the guide's timer writes a backup that passes the dry run", async () => {
+  const block = blocksOf(projectRoot(), 'docs/guides/back-up-and-restore.md');
+  const identity = await generateIdentity();
+  await site.writeFile('/srv/backup.key', identity);
+  await site.writeFile('/srv/backup.recipients', await identityToRecipient(identity));
+  for (const unit of ['slipway-backup.service', 'slipway-backup.timer'])
+    await site.writeFile(`/etc/systemd/system/${unit}`, block(`# ${unit}`));
+  await site.run(block('systemctl enable'));
+  expect(await site.run('systemctl list-timers')).toContain('slipway-backup.service');
+  // The second run replaces the file of the first.
+  await site.run('systemctl start slipway-backup; systemctl start slipway-backup');
+  await site.run('cp /var/backups/slipway/site-[1-7].age /srv/site.age');
+  expect(await site.run(block('slipway restore /srv/site.age --dry-run'))).toMatch(
+    /site: +east.*encrypted: +yes/s,
+  );
 });
 
 test('restore returns when the services answer, and init --force leaves enrolment closed', async () => {
