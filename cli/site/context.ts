@@ -22,8 +22,10 @@ export type SavedContext =
 interface SaveOptions {
   readonly directory: string;
   readonly wanted: string | undefined;
-  /** Set by a restore. A context that it creates cannot change the original, and neither can its later versions. */
-  readonly restoreId?: string;
+  /** What has just happened to the directory. */
+  readonly origin:
+    | { readonly kind: 'NEW_SITE' | 'SAME_SITE' }
+    | { readonly kind: 'RESTORE'; readonly id: string };
   readonly env: Environment;
 }
 
@@ -42,23 +44,20 @@ export function operatorContext(
 }
 
 /**
- * Saves the context under `wanted` or the directory's name, with a number appended if another site has that name.
+ * Saves the context under `wanted` or its default name, with a number appended if another site has that name.
  * A failure is returned, because the site is usable without a context.
  */
-export async function saveSiteContext(
-  context: SiteContext,
-  { directory, wanted, restoreId, env }: SaveOptions,
-): Promise<SavedContext> {
+export async function saveSiteContext(context: SiteContext, options: SaveOptions): Promise<SavedContext> {
   try {
-    const contexts = Contexts.required(env);
+    const contexts = Contexts.required(options.env);
     const taken = contexts.names();
-    const base = wanted ?? defaultName(directory);
+    const own = taken.filter((name) => isSameIdentity(contexts, name, context));
+    const base = options.wanted ?? defaultName(options, own);
     let name = base;
-    for (let number = 2; taken.includes(name) && !isSameIdentity(contexts, name, context); number++)
+    for (let number = 2; taken.includes(name) && !own.includes(name); number++)
       name = `${base.slice(0, 56)}-${number}`;
-    const exists = taken.includes(name);
-    const isOriginal = exists && contexts.restoreOf(name) === undefined;
-    const isCurrent = await saveContext(contexts, name, context, exists, isOriginal ? undefined : restoreId);
+    const restoreId = restoreIdFor(name, own, contexts, options);
+    const isCurrent = await saveContext(contexts, name, context, taken.includes(name), restoreId);
     return { kind: 'saved', name, isCurrent };
   } catch (error) {
     const isExpected = error instanceof SettingsError || error instanceof CommandError;
@@ -68,12 +67,40 @@ export async function saveSiteContext(
   }
 }
 
-function defaultName(directory: string): string {
-  const name = basename(directory)
+/** @param own the existing contexts of this directory */
+function defaultName({ directory, origin }: SaveOptions, own: readonly string[]): string {
+  const ofDirectory = toContextName(basename(directory)) ?? 'site';
+  const ofSite = toContextName(readSettings(directory, 'provisioner').get('site') ?? '') ?? ofDirectory;
+  if (own.includes(ofDirectory)) return ofDirectory;
+  // A copy in another directory has its original's name.
+  return origin.kind === 'RESTORE' && !own.includes(ofSite) ? ofDirectory : ofSite;
+}
+
+function toContextName(text: string): string | undefined {
+  const name = text
     .replace(/[^\w.-]+/g, '-')
     .replace(/^[_.-]+/, '')
     .slice(0, 64);
-  return isContextName(name) ? name : 'site';
+  return isContextName(name) ? name : undefined;
+}
+
+/** Returns the restore to which the context is limited, so that a copy's context cannot change the original. */
+function restoreIdFor(
+  name: string,
+  own: readonly string[],
+  contexts: Contexts,
+  { origin }: SaveOptions,
+): string | undefined {
+  switch (origin.kind) {
+    case 'NEW_SITE':
+      return undefined;
+    case 'SAME_SITE':
+      return own.flatMap((each) => contexts.restoreOf(each)?.id ?? [])[0];
+    case 'RESTORE': {
+      const isOfOriginal = own.includes(name) && contexts.restoreOf(name) === undefined;
+      return isOfOriginal ? undefined : origin.id;
+    }
+  }
 }
 
 function isSameIdentity(contexts: Contexts, name: string, { tls_cert }: SiteContext): boolean {

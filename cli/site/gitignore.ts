@@ -40,7 +40,7 @@ const usualNames = [
   `${stagingPrefix}*`,
 ];
 
-/** As many as a backup can hold. */
+/** Bounds the search for private files. A larger site's files are in secrets_dir, which is ignored as a whole. */
 const maxScannedFiles = 20_000;
 
 /** Matches the settings that name a file with a secret, such as `tls.key` and a webhook header's `file`. */

@@ -6,13 +6,7 @@ import { contextNameRule, isContextName } from '../../../client/contexts.js';
 import { parseIp } from '../../../shared/net/addresses.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { UsageError } from '../../command-error.js';
-import {
-  contextOf,
-  operatorContext,
-  type SavedContext,
-  type SiteContext,
-  saveSiteContext,
-} from '../../site/context.js';
+import { contextOf, operatorContext, saveSiteContext } from '../../site/context.js';
 import { createSite } from '../../site/create/create-site.js';
 import { type Host, parseHost } from '../../site/hosts.js';
 import { isOnKubernetes, isSite, layoutOf } from '../../site/layout.js';
@@ -115,12 +109,12 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
   });
   const network = siteNetwork(options.host);
   const context = runtime === 'kubernetes' ? contextOf(site) : operatorContext(site, network);
-  const saved = await saveContext(
-    site,
-    context,
-    options.context ?? contextNameOf(created.preset.name),
-    terminal,
-  );
+  const { context: wanted } = options;
+  const origin = { kind: created.isNew ? 'NEW_SITE' : 'SAME_SITE' } as const;
+  const saved =
+    wanted === false
+      ? undefined
+      : await saveSiteContext(context, { directory: site, wanted, origin, env: terminal.env });
   try {
     await installSite(site, runtime, terminal);
     let isClosed = created.isNew && options.production === true;
@@ -130,21 +124,6 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
     // The files have changed even if a unit does not start, and a second run would have nothing to list.
     if (!created.isNew) terminal.out(describeChanges(site, created, runtime));
   }
-}
-
-async function saveContext(
-  site: string,
-  context: SiteContext,
-  wanted: string | false | undefined,
-  { env }: Terminal,
-): Promise<SavedContext | undefined> {
-  return wanted === false ? undefined : await saveSiteContext(context, { directory: site, wanted, env });
-}
-
-/** A site's name may have characters that a context's name cannot. */
-function contextNameOf(siteName: string | undefined): string | undefined {
-  const name = siteName?.replaceAll(/[^\w.-]+/g, '-').replace(/^[_.-]+/, '');
-  return name !== undefined && isContextName(name) ? name : undefined;
 }
 
 /** Without an option, an existing site stays in its containers. */

@@ -85,7 +85,7 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
       const context = await saveSiteContext(contextOf(site), {
         directory: site,
         wanted: undefined,
-        restoreId: restored.id,
+        origin: { kind: 'RESTORE', id: restored.id },
         env: terminal.env,
       });
       try {
