@@ -1,6 +1,7 @@
 // Defines and resolves the connection options: context, address, TLS files and timeout.
 
 import { type Command, Option } from 'commander';
+import type { ContextRestore } from '../../client/contexts.js';
 import {
   addressVariable,
   defaultAddress,
@@ -20,6 +21,8 @@ export type { Peer };
 export interface ConnectionOptions extends GivenSettings {
   /** Milliseconds. */
   readonly timeout: number;
+  /** Limits the changes to a restored site, as its context does. */
+  readonly restore?: ContextRestore | undefined;
   /** False if errors must not advise the address flag or --timeout. */
   readonly hasFlags?: boolean | undefined;
 }
@@ -59,6 +62,7 @@ export function resolveTarget(
   const warn = (message: string) => err(`warning: ${printable(message)}\n`);
   return {
     ...resolveSettings(peer, { given: options, env, nameOf: flagOf, warn }),
+    ...(options.restore && { restore: options.restore }),
     timeoutMs: options.timeout,
     hasFlags: options.hasFlags,
   };

@@ -1,7 +1,13 @@
 // Saves the operator's context for a new site.
 
 import { basename } from 'node:path';
-import { type Context, Contexts, type Environment, isContextName } from '../../client/contexts.js';
+import {
+  type Context,
+  type ContextRestore,
+  Contexts,
+  type Environment,
+  isContextName,
+} from '../../client/contexts.js';
 import { SettingsError } from '../../client/settings-error.js';
 import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
 import { tryNormaliseAddress } from '../../shared/net/typed-address.js';
@@ -56,7 +62,7 @@ export async function saveSiteContext(context: SiteContext, options: SaveOptions
     let name = base;
     for (let number = 2; taken.includes(name) && !own.includes(name); number++)
       name = `${base.slice(0, 56)}-${number}`;
-    const restoreId = restoreIdFor(name, own, contexts, options);
+    const restoreId = restoreIdFor(name, context, contexts, options);
     const isCurrent = await saveContext(contexts, name, context, taken.includes(name), restoreId);
     return { kind: 'saved', name, isCurrent };
   } catch (error) {
@@ -87,7 +93,7 @@ function toContextName(text: string): string | undefined {
 /** Returns the restore to which the context is limited, so that a copy's context cannot change the original. */
 function restoreIdFor(
   name: string,
-  own: readonly string[],
+  context: SiteContext,
   contexts: Contexts,
   { origin }: SaveOptions,
 ): string | undefined {
@@ -95,12 +101,19 @@ function restoreIdFor(
     case 'NEW_SITE':
       return undefined;
     case 'SAME_SITE':
-      return own.flatMap((each) => contexts.restoreOf(each)?.id ?? [])[0];
+      return restoreOfSite(context, contexts)?.id;
     case 'RESTORE': {
-      const isOfOriginal = own.includes(name) && contexts.restoreOf(name) === undefined;
+      const isOfOriginal = contexts.names().includes(name) && contexts.restoreOf(name) === undefined;
       return isOfOriginal ? undefined : origin.id;
     }
   }
+}
+
+/** Returns the limit of a directory's contexts. One without a limit shows that the directory is not only a copy. */
+export function restoreOfSite(context: SiteContext, contexts: Contexts): ContextRestore | undefined {
+  const own = contexts.names().filter((name) => isSameIdentity(contexts, name, context));
+  const restores = own.map((name) => contexts.restoreOf(name));
+  return restores.includes(undefined) ? undefined : restores[0];
 }
 
 function isSameIdentity(contexts: Contexts, name: string, { tls_cert }: SiteContext): boolean {

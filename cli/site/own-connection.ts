@@ -5,7 +5,7 @@ import { Contexts, type Environment } from '../../client/contexts.js';
 import { ignoreErrors } from '../../shared/errors.js';
 import type { ConnectionOptions } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
-import { contextOf } from './context.js';
+import { contextOf, restoreOfSite } from './context.js';
 import { isOnKubernetes } from './layout.js';
 import { readSettings } from './settings.js';
 
@@ -21,7 +21,8 @@ export function connectionTo(site: string, options: ConnectionOptions, { env }: 
   if (options.context !== undefined || usesContext) return { tlsCa, ...options };
   const identity = !env.SLIPWAY_TLS_CERT &&
     existsSync(own.tls_key) && { tlsCert: own.tls_cert, tlsKey: own.tls_key };
-  return { provisioner: env.SLIPWAY_PROVISIONER || own.provisioner, tlsCa, ...identity, ...options };
+  const restore = ignoreErrors(() => restoreOfSite(own, Contexts.required(env)));
+  return { provisioner: env.SLIPWAY_PROVISIONER || own.provisioner, tlsCa, ...identity, restore, ...options };
 }
 
 /** Returns the path of the CA in the selected context, if there is one. */

@@ -106,20 +106,21 @@ export async function createApp(
     trust.enrolment.issuer?.denyHosts(() =>
       membership.view.members.map(({ address }) => parseHostPort(address).host),
     );
+  const storeProbe = new StoreProbe(stores.keyed, stores.database ? undefined : config.data_dir);
+  const lineage = new StoredLineage(storeProbe.keyed, () => eventLog.status);
+  const copyGuard = new CopyGuard({ instance, lineage, clock, log });
   const webhooks = new Webhooks({
     settings: config.webhooks,
     site: config.site,
     events: eventLog,
     store: stores.webhooks,
     membership: cluster.webhooks,
+    isHeld: () => copyGuard.holdsWebhooks,
     metrics,
     clock,
     random,
     log,
   });
-  const storeProbe = new StoreProbe(stores.keyed, stores.database ? undefined : config.data_dir);
-  const lineage = new StoredLineage(storeProbe.keyed, () => eventLog.status);
-  const copyGuard = new CopyGuard({ instance, lineage, clock, log });
   const backups = new BackupProbe({
     withinMs: config.backup_within,
     store: storeProbe.keyed,

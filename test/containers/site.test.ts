@@ -133,5 +133,8 @@ describeWithCompose('a site in two containers', (command) => {
     await run('slipway apply --yes; slipway identity open');
     expect(await problems()).toEqual([]);
     expect(existsSync(join(stranger, 'node/tls'))).toBe(false);
+    // Another new volume must not receive the store of this restore.
+    await run(`${block('back-up-and-restore', 'slipway backup').trim()} --force --site /srv/site`);
+    expect(existsSync(join(root, 'srv/site/provisioner/pending-restore'))).toBe(false);
   });
 });

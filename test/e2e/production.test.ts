@@ -32,6 +32,8 @@ test('a copy changes neither its original nor a node, until it replaces the orig
     err: expect.stringContaining('Nothing was changed'),
   });
   expect(await run('status', ...inDrill)).toMatchObject({ err: expect.stringContaining('can only read') });
+  const ofCopy = await run('backup', join(root, 'mixed'), '--site', directory);
+  expect(ofCopy).toMatchObject({ code: 1, err: expect.stringContaining('is for a restored copy') });
   expect((await json('status')).pause.paused).toBe(false);
 
   const { api } = await freePorts(['api']);

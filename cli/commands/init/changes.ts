@@ -28,11 +28,17 @@ export function describeChanges(site: string, created: CreatedSite, runtime: Run
     );
     return [`Changed in ${path}:`, ...rows];
   });
-  lines.push(lines.length === 0 ? 'No setting was reset.' : 'All other settings were kept.');
+  if (lines.length === 0) lines.push('No setting was reset.');
+  else if (settings.some(({ changes }) => changes?.length))
+    lines.push('All other settings in the existing files were kept.');
   for (const path of preset.removedFiles) lines.push(`Removed ${path}`);
   for (const copy of copies) lines.push(`Kept the old version as ${copy}`);
   if (runtime === 'kubernetes') lines.push(...secretsReminder(site));
   if (runtime !== 'systemd') lines.push('Restart the services.');
+  if (preset.recommended.some(({ setting }) => setting === 'empty_store'))
+    lines.push(
+      'If no machine has enrolled with a node key yet, the store counts as new, and "slipway status" has the next step.',
+    );
   lines.push(...revocationSteps(site, copies, preset.removedFiles));
   return `\n${lines.map(printable).join('\n')}\n`;
 }

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
 import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
@@ -79,4 +79,25 @@ test.each(['', 'Zürich', 'a\nb', 'x'.repeat(65)])('init rejects the name %j', a
   const site = testFolder();
   expect((await slipway(init(site, '--name', name))).code).toBe(2);
   expect(existsSync(siteFile(site, 'site.seed'))).toBe(false);
+});
+
+test.each<[string, (site: string) => void]>([
+  [
+    'an agent with the usual path of a token',
+    (site) => writeFileSync(siteFile(site, 'agent.yaml'), 'jwt_file: /etc/slipway/provisioning.jwt\n'),
+  ],
+  [
+    'lost settings',
+    (site) => {
+      for (const name of ['agent', 'discovery', 'provisioner']) rmSync(siteFile(site, `${name}.yaml`));
+    },
+  ],
+])('init --force gives a production site no starter files after %s', async (_, edit) => {
+  const site = testFolder();
+  await slipway(init(site, '--production'));
+  edit(site);
+  expect((await slipway(init(site, '--force'))).code).toBe(0);
+  expect(starterFiles(site)).toEqual([]);
+  const { config } = loadProvisionerConfig({ file: siteFile(site, 'provisioner.yaml'), env: {} });
+  expect(config).toMatchObject({ empty_store: 'closed', node_keys: 'required', publish: true });
 });

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { status } from '@grpc/grpc-js';
+import { assertRestoredSite } from '../../../client/restore-check.js';
 import { SettingsError } from '../../../client/settings-error.js';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
 import type { SnapshotSink } from '../../../services/provisioner/offline/export.js';
@@ -26,9 +27,16 @@ import type { Spool, Spooled } from '../../files/spool.js';
 import type { Terminal } from '../../terminal.js';
 import { isOnKubernetes, layoutOf, siteFile } from '../layout.js';
 import { connectionTo } from '../own-connection.js';
+import { readSettings } from '../settings.js';
 import { exportStore } from './export-store.js';
 import { assertWithinLimits } from './limits.js';
 import { storeOf } from './site-store.js';
+
+export interface ServedBy {
+  readonly connection: ConnectionOptions;
+  /** The IDs of the restores that the provisioner has loaded. */
+  readonly restoreIds: readonly string[];
+}
 
 interface StoreSource {
   /** For messages. */
@@ -36,10 +44,10 @@ interface StoreSource {
   readonly leftOut: readonly string[];
   /** True if the site has no store yet, so that the snapshot is empty. */
   readonly isAbsent?: boolean;
-  /** True if the provisioner has never had its store opened, so that the store may replace a lost one. */
+  /** True if the store is closed as a new one, so that it may replace a lost one. */
   readonly isNew?: boolean;
   /** Set if a provisioner served the snapshot. */
-  readonly connection?: ConnectionOptions;
+  readonly served?: ServedBy;
 }
 
 export interface SpooledStore extends StoreSource {
@@ -68,7 +76,11 @@ export async function readStore(
     };
   };
   const source = await fromAnySource(site, newSink, options, terminal, progress);
-  return { ...source, snapshot: spool.endPart(), summary: parser.finish() };
+  const summary = parser.finish();
+  // A provisioner also knows the setting if that is in its environment.
+  const closesEmptyStore = readSettings(site, 'provisioner').get('empty_store') === 'closed';
+  const isNew = source.isNew ?? (closesEmptyStore && !summary.hasEnrolment);
+  return { ...source, isNew, snapshot: spool.endPart(), summary };
 }
 
 async function fromAnySource(
@@ -108,10 +120,12 @@ function fromProvisioner(
 ): Promise<StoreSource> {
   return withProvisioner(options, terminal, async ({ transport, target, client, call }) => {
     try {
+      const answer = await call(client.getStatus, {});
+      if (target.restore) assertRestoredSite(target.restore, transport.address, answer);
       for await (const bytes of exportStore(transport, target.timeoutMs)) await sink(bytes);
       const from = `the provisioner at ${transport.address}`;
-      const { nodeKeys } = await call(client.getStatus, {});
-      return { from, leftOut: [], isNew: nodeKeys?.storeIsNew === true, connection: options };
+      const served = { connection: options, restoreIds: answer.restores?.ids ?? [] };
+      return { from, leftOut: [], isNew: answer.nodeKeys?.storeIsNew === true, served };
     } catch (error) {
       throw error instanceof RpcError ? toCommandError(error, target) : error;
     }

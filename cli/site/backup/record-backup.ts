@@ -1,4 +1,4 @@
-// Reports a saved backup to the provisioner, which otherwise counts its changes as having none.
+// Reports a saved backup to the provisioner, so that it ends the problem BACKUP_OVERDUE.
 
 import { status } from '@grpc/grpc-js';
 import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.js';

@@ -30,9 +30,10 @@ import { type ArchiveEntry, archivePaths, packArchive, sizeOf } from './archive.
 import { encrypt } from './encryption.js';
 import { findKeys, type HeldKeys } from './held-keys.js';
 import { assertWithinLimits, limitWarnings } from './limits.js';
+import { removeLoadedRestore } from './loaded-restore.js';
 import { cancelOnStop } from './progress.js';
 import { isArchive, verifyArchive } from './read-archive.js';
-import { readStore } from './read-store.js';
+import { readStore, type ServedBy } from './read-store.js';
 import { recordBackup } from './record-backup.js';
 import { listSite } from './site-contents.js';
 import { createStaging, removeAbandonedStaging } from './staging.js';
@@ -84,10 +85,12 @@ export async function writeBackup(
   const prefix = join(dirname(file), stagingPrefix);
   const startedAt = performance.now();
   return Spool.use(prefix, async (output) => {
-    const { archive, backup, connection } = await Spool.use(prefix, (input) => pack(job, input, output));
+    const { archive, backup, served } = await Spool.use(prefix, (input) => pack(job, input, output));
     await verifyArchive(file, archive, { report: progress.step('Verifying the archive') });
     await cancelOnStop(terminal, progress, (cancellable) => save(archive, { ...job, progress: cancellable }));
-    if (connection !== undefined) await recordBackup(connection, startedAt, terminal);
+    if (served === undefined) return backup;
+    await recordBackup(served.connection, startedAt, terminal);
+    removeLoadedRestore(site, served.restoreIds, terminal);
     return backup;
   });
 }
@@ -113,7 +116,7 @@ async function pack(
   { site, file, options, terminal, progress }: BackupJob,
   input: Spool,
   output: Spool,
-): Promise<{ archive: Spooled; backup: Backup; connection: ConnectionOptions | undefined }> {
+): Promise<{ archive: Spooled; backup: Backup; served: ServedBy | undefined }> {
   const created = terminal.now().toISOString();
   const contents = await listSite(site);
   const readers = findAllReaders(site, [...contents.files, ...contents.directories]);
@@ -159,7 +162,7 @@ async function pack(
   const archive = await output.add(packArchive(entries, about, progress.step('Compressing')));
   const counts = { files: files.length, records, keyedEntries: rows, events: last - removed };
   const backup = { file, counts, source: source.from, keys, leftOut };
-  return { archive, backup, connection: source.connection };
+  return { archive, backup, served: source.served };
 }
 
 function findAllReaders(site: string, names: readonly string[]): Readers {

@@ -1,4 +1,4 @@
-// Decides what `slipway init` gives a site, from its options and from what the site already has.
+// Chooses the settings and starter files for a site, from the options of `slipway init` and the site's existing files.
 
 import { existsSync } from 'node:fs';
 import { printable } from '../../../shared/telemetry/printable.js';
@@ -35,7 +35,8 @@ export interface Preset {
  */
 export function choosePreset(site: string, existing: ExistingSettings, options: PresetOptions): Preset {
   const name = chooseName(site, existing, options.name);
-  const isNew = Object.keys(existing).length === 0;
+  // Only `init` creates the digest key, so it identifies a site that has lost all its settings.
+  const isNew = Object.keys(existing).length === 0 && !existsSync(siteFile(site, sitePaths.digestKey));
   const hadToken = isNew || hasUnlimitedToken(site, existing);
   const settings = existing.provisioner?.editor.values;
   // A site that has lost its provisioner.yaml must not lose its guards too.
@@ -68,7 +69,7 @@ function usesHelperOfInit(settings: SettingValues | undefined): boolean {
   return settings.helper_mode !== 'persistent';
 }
 
-/** A site that was converted before keeps the values that its operator has chosen since. */
+/** An already converted site keeps the values that its operator has chosen since. */
 function settingsToAdopt(
   settings: SettingValues | undefined,
   hadToken: boolean,

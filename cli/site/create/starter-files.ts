@@ -12,11 +12,15 @@ import { hostPathOf, siteFile } from '../layout.js';
 import type { ExistingSettings } from './existing-settings.js';
 import { helperScript } from './templates.js';
 
-/** Returns true if an existing site has the unlimited token, or has lost the file that its settings still name. */
+/** Returns true if an existing site has the unlimited token, or has lost it while its settings still name it. */
 export function hasUnlimitedToken(site: string, { provisioner, agent }: ExistingSettings): boolean {
   const path = siteFile(site, sitePaths.token);
-  if (existsSync(path)) return !ignoreErrors(() => readProvisioningToken(textOf(path)).isLimited);
-  const named = [provisioner?.editor.values.expiry_files, agent?.editor.values.jwt_file].flat();
+  const isLimited = ignoreErrors(() => readProvisioningToken(textOf(path)).isLimited);
+  if (isLimited !== undefined) return !isLimited;
+  const settings = provisioner?.editor.values;
+  // A production site has this setting, and its operator may have chosen the same name for a limited token.
+  if (settings?.empty_store !== undefined) return false;
+  const named = [settings?.expiry_files, agent?.editor.values.jwt_file].flat();
   return named.some((each) => typeof each === 'string' && basename(each) === sitePaths.token);
 }
 

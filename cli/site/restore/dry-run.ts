@@ -153,5 +153,10 @@ async function checkProvisioner(check: Check, source: ConfigSource): Promise<Pro
     progress,
     ...findings,
   });
+  const names = inspection.store && inspection.store.boundNames + inspection.store.retiredNames;
+  if (names === 0 && settings.empty_store === 'closed')
+    findings.warn(
+      'the backup has no names; if the site has had any, use a backup from before its store was lost',
+    );
   return { ...inspection, name: settings.site, usesVault: settings.certificates.vault.url !== undefined };
 }

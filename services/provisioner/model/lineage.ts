@@ -31,15 +31,18 @@ export function restoresIn(lineage: Lineage): string[] {
   return lineage.slice(1);
 }
 
+/** Returns true if the store is the other one, or was restored from it. */
+export function descendsFrom(lineage: Lineage, other: Lineage): boolean {
+  return lineage.includes(other.at(-1) ?? '');
+}
+
 /**
  * Returns true if `own` is a copy that must leave the nodes to `other`. Of two copies of one original, the one that started
  * first keeps them. Members of one cluster have the same lineage.
  */
 export function mustYield(own: Heartbeat, other: Heartbeat): boolean {
-  const descendsFromOther = own.lineage.includes(other.lineage.at(-1) ?? '');
-  const isAncestorOfOther = other.lineage.includes(own.lineage.at(-1) ?? '');
-  if (isAncestorOfOther) return false;
-  if (descendsFromOther) return true;
+  if (descendsFrom(other.lineage, own.lineage)) return false;
+  if (descendsFrom(own.lineage, other.lineage)) return true;
   const isRelated = own.lineage.some((id) => other.lineage.includes(id));
   return isRelated && other.startedAt <= own.startedAt;
 }

@@ -48,6 +48,9 @@ export interface ProblemContext {
   readonly log: Logger;
 }
 
+/** These problems stop the webhooks, so they are posted to chat directly. */
+const directKinds = ['STORE_UNWRITABLE', 'ORIGINAL_RUNNING'];
+
 /** Each task has its own loop until the signal is aborted, so that a hanging store or peer delays no other. */
 export function watchProblems(config: ProvisionerConfig, context: ProblemContext, signal: AbortSignal): void {
   const { provisioner, expiries, storeProbe, webhooks, cluster, trust, clock, log } = context;
@@ -79,6 +82,7 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
   void every(5_000, () => context.backups.poll());
   // A member must have a replaced database's lineage before its second heartbeat, or its peers take it for another site.
   void every(1_000, () => context.lineage.sync());
+  void every(500, async () => webhooks.refresh());
   void every(15_000, () => provisioner.rolloutSite.presence.poll());
   void every(60_000, () => provisioner.issuedTokens.count());
   // The metrics and the problems cannot wait for this.
@@ -88,7 +92,7 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
     announcer.observe(overview.status().problems);
     // In a database outage, no member has a lease, so each webhook's last owner posts.
     const assigned = webhooks.all.filter(({ name }) => cluster.webhooks.isAssigned(name));
-    const failures = announcer.started.filter(({ kind }) => kind === 'STORE_UNWRITABLE');
+    const failures = announcer.started.filter(({ kind }) => directKinds.includes(kind));
     await Promise.all(
       webhooks.all.map((each) => each.postDirectly(failures, assigned.includes(each), signal)),
     );

@@ -120,6 +120,8 @@ export async function loseAndRestore(site: ProductionSite, loseStore: () => Prom
   expect(await run(...backUp)).toMatchObject({ code: 1, err: expect.stringContaining('was kept') });
   expect(readFileSync(file).equals(backup)).toBe(true);
   await empty.stop();
+  // The command now reads the store directly.
+  expect(await run(...backUp)).toMatchObject({ code: 1, err: expect.stringContaining('was kept') });
 
   expect(await ok('restore', file, '--dry-run', '--identity', keyFile)).toMatch(/names: +1 bound/);
   await ok('restore', file, site.site, '--force', '--identity', keyFile);

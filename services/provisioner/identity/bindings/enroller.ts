@@ -110,8 +110,7 @@ export class Enroller implements RunBindings {
   async settle(node: Machine): Promise<Rejection | undefined> {
     const { bindings } = this.#options;
     try {
-      // A run that uses no key must not depend on the store.
-      if (node.nodeKey === undefined) return void this.#accessOf(bindings.get(node.identity), node);
+      if (node.nodeKey === undefined) return void (await this.#admitKeyless(node));
       await bindings.update(node.identity, (current) => {
         if (this.#accessOf(current, node) !== 'BOUND' || current === undefined)
           throw new RejectedError(keyMismatch(node));
@@ -154,6 +153,14 @@ export class Enroller implements RunBindings {
       .catch(() => undefined);
     if (updated !== undefined && updated.before !== updated.after)
       events.publish(bindingChanged(identity, 'WITHDRAWN', updated));
+  }
+
+  /** A run that uses no key depends on the store only if an empty one is closed, because its name may have been bound. */
+  async #admitKeyless(node: Machine): Promise<void> {
+    const { bindings, enrolmentSwitch } = this.#options;
+    this.#accessOf(bindings.get(node.identity), node);
+    if (await enrolmentSwitch.isUnopened())
+      throw new RejectedError({ reason: 'ENROLMENT_CLOSED', message: enrolmentClosures.EMPTY });
   }
 
   /** Lists the machine as refused. If it has not proved itself, another machine can then try the name. */

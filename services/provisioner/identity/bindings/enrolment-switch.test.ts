@@ -41,8 +41,11 @@ test('with empty_store closed, a new store enrols nobody until it is opened, and
     expect(await enroller.enrol(machine('n1', 1), valid)).toMatchObject({ kind: 'DEFERRED' });
   expect(enrolmentSwitch.closure).toBe('EMPTY');
   expect(await store.count('bindings')).toBe(0);
+  const keyless = { identity: machine('n3', 3).identity };
+  expect(await enroller.settle(keyless)).toMatchObject({ kind: 'DEFERRED', cause: 'ENROLMENT_CLOSED' });
   expect([await enrolmentSwitch.open(), await enrolmentSwitch.open()]).toEqual([true, false]);
   expect(await enroller.enrol(machine('n1', 1), valid)).toMatchObject({ kind: 'BOUND' });
+  expect(await enroller.settle(keyless)).toBeUndefined();
 
   await store.delete('site', 'enrolment', (await store.get('site', 'enrolment'))?.version ?? '');
   expect(await enroller.enrol(machine('n2', 2), valid)).toMatchObject({ kind: 'DEFERRED' });

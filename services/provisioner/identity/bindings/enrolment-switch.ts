@@ -28,7 +28,7 @@ const refreshMs = 5_000;
 
 const warnings: Readonly<Record<EnrolmentClosure, string>> = {
   EMPTY:
-    'no node can enrol, because the store is new; if it replaces a lost one, run "slipway restore", and otherwise "slipway identity open"',
+    'no new node can enrol, because the store is new; if it replaces a lost one, run "slipway restore", and otherwise "slipway identity open"',
   RESTORED:
     'no new node can enrol, because the store was restored or failed over and may have lost bindings; check them, then run "slipway identity open"',
 };
@@ -74,6 +74,13 @@ export class EnrolmentSwitch {
     while ((await this.#read()) === undefined && !this.#options.closesEmptyStore)
       await this.#write(this.#openFor ?? this.#options.logId(), null);
     return !this.isClosed;
+  }
+
+  /** Returns true if the store is closed as a new one. It reads the store only with `closesEmptyStore`. @throws the store's error */
+  async isUnopened(): Promise<boolean> {
+    if (!this.#options.closesEmptyStore) return false;
+    await this.#read();
+    return this.closure === 'EMPTY';
   }
 
   /** Returns false if enrolment was already open. @throws the store's error */

@@ -9,7 +9,7 @@ const dayMs = 86_400_000;
 function site(withinMs = 2 * dayMs) {
   const clock = new FakeClock();
   const bindings: Partial<Binding>[] = [];
-  const publications: { at: number }[] = [];
+  const publications: { at: number; sequence: number }[] = [];
   const revisions = { history: async () => ({ publications }) };
   const options = { withinMs, store: new MemoryKeyedStore(), bindings: () => bindings, revisions, clock };
   // A new probe shows that the result comes from the store, as on another member or after a restart.
@@ -34,7 +34,7 @@ test('counts from the first change that the last backup lacks', async () => {
   expect(await isOverdueAfter(1)).toBe(true);
   await probe.record(0);
   expect(await isOverdueAfter(30)).toBe(false);
-  publications.push({ at: clock.now() });
+  publications.push({ at: clock.now(), sequence: 1 });
   expect([await isOverdueAfter(1), await isOverdueAfter(1.1)]).toEqual([false, true]);
 });
 
@@ -57,6 +57,14 @@ test('a backup under a clock that was far ahead hides no later change', async ()
   expect(await isOverdueAfter(3)).toBe(true);
   await probe.record(0);
   expect(await isOverdueAfter(0)).toBe(false);
+});
+
+test('notices revisions that the history has dropped', async () => {
+  const { clock, publications, probe, isOverdueAfter } = site();
+  await probe.record(0);
+  await clock.advance(3 * dayMs);
+  publications.push({ at: clock.now(), sequence: 80 });
+  expect(await isOverdueAfter(0)).toBe(true);
 });
 
 test('0s turns the check off', async () => {

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';
+import type { Publication } from '../../changes/revisions/revision-store.js';
 import type { Binding } from '../../model/binding.js';
 import { type KeyedStore, siteSpace } from '../../store/keyed-store.js';
 
@@ -13,7 +14,7 @@ export interface BackupProbeOptions {
   /** Returns the bindings of this member. */
   readonly bindings: () => Iterable<Pick<Binding, 'boundAt' | 'retired'>>;
   readonly revisions: {
-    history(): Promise<{ readonly publications: readonly { readonly at: number }[] }>;
+    history(): Promise<{ readonly publications: readonly Pick<Publication, 'at' | 'sequence'>[] }>;
   };
   readonly clock: Clock;
 }
@@ -54,7 +55,12 @@ export class BackupProbe {
     const isOverdue = (at = 0) => at > last.at && at < dueBefore;
     const changes: string[] = [];
     if (hasOverdueBinding(bindings(), isOverdue)) changes.push('names were bound or retired');
-    if (publications.some(({ at }) => isOverdue(at))) changes.push('profiles were published');
+    const oldest = publications.at(-1);
+    // The history is bounded, so frequent publications can displace the overdue one.
+    const mayHaveDropped =
+      oldest !== undefined && oldest.sequence > 1 && oldest.at > last.at && last.at < dueBefore;
+    if (mayHaveDropped || publications.some(({ at }) => isOverdue(at)))
+      changes.push('profiles were published');
     const message = `${changes.join(' and ')} more than ${formatDuration(withinMs)} ago, and no backup has been taken since`;
     this.whyOverdue = changes.length === 0 ? undefined : message;
   }

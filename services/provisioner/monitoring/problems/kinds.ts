@@ -34,7 +34,7 @@ export const problemKinds = {
   ],
   ORIGINAL_RUNNING: [
     'CRITICAL',
-    'Stop this copy. If it is to replace the original, stop the original instead, and then restart this provisioner.',
+    'Stop this copy. If it is the one that should serve the nodes, stop the other provisioner instead, and then restart this one.',
   ],
   BACKUP_OVERDUE: [
     'WARNING',

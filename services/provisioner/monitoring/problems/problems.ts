@@ -70,7 +70,7 @@ const applyBeforeOpening = {
 
 const restoreOrOpen = {
   advice:
-    'If this site has had nodes, its store is lost: stop the site, and run `slipway restore FILE DIR --force` with the latest backup. If the site is new, run `slipway identity open`.',
+    'If this site has had bound names, its store is lost: stop the site, and run `slipway restore FILE DIR --force` with the last backup from before the loss. Otherwise run `slipway identity open`.',
 };
 
 /** A webhook's retries cover a shorter outage. */
@@ -117,7 +117,8 @@ export function readinessOf(problems: readonly FoundProblem[]): Readiness {
 
 function discoveryProblems({ sightings, copyGuard }: ProblemSources): FoundProblem[] {
   const why = sightings.disconnectedReason;
-  if (!copyGuard?.isChecking) return problem('DISCOVERY_UNREACHABLE', 'discovery', why, blocking);
+  if (why === undefined || !copyGuard?.isChecking)
+    return problem('DISCOVERY_UNREACHABLE', 'discovery', why, blocking);
   const message =
     'discovery is not watched yet: the restored provisioner is checking that its original has stopped';
   return problem('DISCOVERY_UNREACHABLE', 'discovery', message, {

@@ -26,6 +26,8 @@ export interface WebhooksOptions {
   readonly events: EventLogReader;
   readonly store: WebhookStore;
   readonly membership: Pick<Membership, 'isShared' | 'owns' | 'ownerOf' | 'onChange'>;
+  /** Returns true while no event may be delivered. Call {@link Webhooks.refresh} after it changes. */
+  readonly isHeld?: () => boolean;
   readonly metrics: Metrics;
   readonly clock: Clock;
   readonly random: Random;
@@ -66,9 +68,13 @@ export class Webhooks {
         log: log.child({ webhook: settings.name }),
       });
     });
-    this.#unsubscribe = membership.onChange(() => {
-      for (const webhook of this.all) webhook.setOwned(membership.owns(webhook.name));
-    });
+    this.#unsubscribe = membership.onChange(() => this.refresh());
+  }
+
+  /** Starts the webhooks that this provisioner may deliver, and stops the others. */
+  refresh(): void {
+    const { membership, isHeld } = this.#options;
+    for (const webhook of this.all) webhook.setOwned(!isHeld?.() && membership.owns(webhook.name));
   }
 
   /**

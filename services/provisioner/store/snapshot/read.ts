@@ -3,6 +3,7 @@
 import { open } from 'node:fs/promises';
 import { LineSplitter, readRange } from '../../../../shared/files/chunks.js';
 import { StartError } from '../../../../shared/process/start-error.js';
+import { siteSpace } from '../keyed-store.js';
 import type { PauseRecord } from '../pause-store.js';
 import { firstOf, lastOf, readRecord, type StoredRecord } from '../record.js';
 import type { ReportBytes, StoreBatch } from '../transfer.js';
@@ -14,6 +15,8 @@ type DecodedLine = Omit<SnapshotLine, 'event'> & { readonly event: StoredRecord 
 export interface SnapshotSummary {
   rows: number;
   records: number;
+  /** True if enrolment has ever been opened in the store, or closed by a restore. */
+  hasEnrolment: boolean;
   /** The snapshot has every event after `removed`, up to `last`. */
   removed: number;
   last: number;
@@ -28,6 +31,7 @@ export class SnapshotParser {
   readonly #summary: SnapshotSummary = {
     rows: 0,
     records: 0,
+    hasEnrolment: false,
     removed: 0,
     last: 0,
     pause: undefined,
@@ -77,6 +81,7 @@ export class SnapshotParser {
     const summary = this.#summary;
     this.#isComplete = format !== undefined;
     if (entry) summary.rows += 1;
+    if (entry?.space === siteSpace && entry.key === 'enrolment') summary.hasEnrolment = true;
     if (record) summary.records += 1;
     if (position) summary.positions.set(position.partition, position.sequence);
     if (pause) summary.pause = pause;

@@ -19,7 +19,7 @@ async function discovery(uptimeMs = 60_000) {
       .then(admitted);
     return { guard, log, admitted, die: () => connection.abort() };
   };
-  return { clock, start };
+  return { clock, provisioners, start };
 }
 
 const { signal } = new AbortController();
@@ -87,6 +87,28 @@ test('members of a restored cluster and an independent provisioner do not delay 
   expect(all.map(({ guard }) => guard.isCleared)).toEqual([true, true, true]);
 });
 
+test('an instance that does not list the original clears no connection while another one does', async () => {
+  const { clock, provisioners, start } = await discovery();
+  start('original', ['log']);
+  const copy = start('copy', ['log', 'r1'], async () => ({ others: [], uptimeMs: 60_000 }));
+  const shared = copy.guard.admit(async (own) => provisioners.record(own, 'copy'), signal);
+  for (let elapsed = 0; elapsed < 4_000; elapsed += 100) {
+    expect([copy.guard.isCleared, copy.guard.holdsWebhooks]).toEqual([false, true]);
+    await clock.advance(100);
+  }
+  expect(await shared).toContain('its original');
+  expect(copy.admitted.mock.calls).toEqual([[expect.stringContaining('its original')]]);
+});
+
+test('an instance that is down does not keep a copy from using another', async () => {
+  const { clock, start } = await discovery();
+  const copy = start('copy', ['log', 'r1']);
+  const down = copy.guard.admit(() => Promise.reject(new RpcError(status.UNAVAILABLE, 'down')), signal);
+  await clock.advance(1_000);
+  expect(await down).toBe('down');
+  expect(copy.admitted.mock.calls).toEqual([[undefined]]);
+});
+
 test('a discovery service of an older release clears a copy, and an unreachable one does not', async () => {
   const { clock, start } = await discovery();
   const failing = (code: status) => () => Promise.reject(new RpcError(code, 'failed'));
@@ -96,5 +118,6 @@ test('a discovery service of an older release clears a copy, and an unreachable 
   await clock.advance(20_000);
   expect(withOlder.admitted.mock.calls).toEqual([[undefined]]);
   expect(withNone.admitted.mock.calls).toEqual([['failed']]);
+  expect(withNone.guard.holdsWebhooks).toBe(false);
   expect(await call).toMatchObject({ failure: { kind: 'NOT_SENT' } });
 });

@@ -3,13 +3,18 @@
 
 import { setMaxListeners } from 'node:events';
 import { status } from '@grpc/grpc-js';
-import { type Clock, raceAbort, sleep, waitAtMost } from '../../../../shared/async/clock.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
 import { RpcError } from '../../../../shared/grpc/errors.js';
-import { type Heartbeat, type HeartbeatReply, heartbeatTtlMs } from '../../../../shared/model/heartbeat.js';
+import {
+  type Heartbeat,
+  type HeartbeatReply,
+  heartbeatTtlMs,
+  type LiveProvisioner,
+} from '../../../../shared/model/heartbeat.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import { type Lineage, mustYield, restoresIn } from '../../model/lineage.js';
+import { descendsFrom, type Lineage, mustYield, restoresIn } from '../../model/lineage.js';
 import { NodeCallError } from '../../model/node-agent.js';
 
 export interface CopyGuardOptions {
@@ -22,27 +27,36 @@ export interface CopyGuardOptions {
 
 export type SendHeartbeat = (heartbeat: Heartbeat) => Promise<HeartbeatReply>;
 
-const intervalMs = { checking: 500, cleared: 2_000 } as const;
+/** The result of the heartbeats on one connection to discovery. */
+interface Check {
+  /** `CHECKING` while a rival is listed, or may have yet to reconnect. */
+  state: 'UNANSWERED' | 'CHECKING' | 'CLEAR';
+  /** Those of the rivals in the previous reply. Only a new heartbeat shows that a listed provisioner is alive. */
+  sequences: ReadonlyMap<string, number>;
+  isAdmitted: boolean;
+}
+
+const intervalMs = { checking: 500, clear: 2_000 } as const;
 /** A provisioner retries a lost connection to discovery within this time. */
 const reconnectMs = 5_500;
+const pollMs = 100;
 
 export class CopyGuard {
   readonly #options: CopyGuardOptions;
   readonly #startedAt: number;
+  /** Monotonic milliseconds. */
+  readonly #createdAt: number;
   readonly #halted = new AbortController();
-  readonly #decided: Promise<void>;
-  #decide = () => {};
-  #hasReply = false;
-  #isChecked = false;
+  readonly #checks = new Set<Check>();
+  /** True once all connections have been clear at one time. */
+  #wasCleared = false;
 
   constructor(options: CopyGuardOptions) {
     this.#options = options;
     this.#startedAt = options.clock.now();
+    this.#createdAt = options.clock.monotonic();
     // Each watch has one listener.
     setMaxListeners(0, this.halted);
-    this.#decided = new Promise((resolve) => {
-      this.#decide = resolve;
-    });
   }
 
   /** Aborted once the original was found. Only a restart ends that state. */
@@ -57,13 +71,20 @@ export class CopyGuard {
 
   /** True while discovery answers, but has yet to show whether the original is alive. */
   get isChecking(): boolean {
-    return this.#hasReply && !this.isCleared && !this.halted.aborted;
+    return !this.halted.aborted && this.#hasCheck('CHECKING');
   }
 
   /** True if this provisioner may act on nodes. */
   get isCleared(): boolean {
-    const isRestored = restoresIn(this.#options.lineage.current).length > 0;
-    return !this.halted.aborted && (this.#isChecked || !isRestored);
+    if (this.halted.aborted || this.isChecking) return false;
+    return this.#wasCleared || !this.#isRestored;
+  }
+
+  /** True if webhooks must wait. Unlike calls to nodes, they do not wait for an unreachable discovery, which they report. */
+  get holdsWebhooks(): boolean {
+    if (this.isCleared) return false;
+    const isStarting = this.#options.clock.monotonic() - this.#createdAt < reconnectMs;
+    return this.halted.aborted || this.isChecking || isStarting;
   }
 
   /**
@@ -72,16 +93,33 @@ export class CopyGuard {
    * @returns undefined as soon as the connection may be used, and otherwise why it may not
    */
   admit(send: SendHeartbeat, signal: AbortSignal): Promise<string | undefined> {
+    const check: Check = {
+      state: this.#isRestored ? 'UNANSWERED' : 'CLEAR',
+      sequences: new Map(),
+      isAdmitted: false,
+    };
+    this.#checks.add(check);
     return new Promise((resolve) => {
-      if (this.isCleared) resolve(undefined);
-      void this.#beat(send, signal, () => resolve(undefined)).then(resolve);
+      const admitIfClear = () => {
+        if (check.state !== 'CLEAR' || !this.isCleared) return;
+        check.isAdmitted = true;
+        resolve(undefined);
+      };
+      admitIfClear();
+      void this.#beat(check, send, signal, admitIfClear).then((why) => {
+        this.#checks.delete(check);
+        this.#noteIfCleared();
+        resolve(this.whyHalted ?? why);
+      });
     });
   }
 
   /** Waits for a check that is in progress. @throws NodeCallError unless this provisioner is cleared; the signal's reason */
   async assertCleared(signal: AbortSignal): Promise<void> {
-    if (this.isCleared) return;
-    await raceAbort(waitAtMost(this.#options.clock, heartbeatTtlMs + reconnectMs, this.#decided), signal);
+    const { clock } = this.#options;
+    const deadline = clock.monotonic() + heartbeatTtlMs + reconnectMs;
+    while (!this.isCleared && !this.halted.aborted && clock.monotonic() < deadline)
+      await sleep(clock, pollMs, signal);
     if (this.isCleared) return;
     const message =
       this.whyHalted ??
@@ -89,54 +127,55 @@ export class CopyGuard {
     throw new NodeCallError({ kind: 'NOT_SENT', code: 'UNAVAILABLE', message });
   }
 
-  /** Returns why the heartbeats have ended, unless discovery's release lacks them. */
-  async #beat(send: SendHeartbeat, signal: AbortSignal, onCleared: () => void): Promise<string | undefined> {
-    const { clock } = this.#options;
-    const sequences = new Map<string, number>();
+  get #isRestored(): boolean {
+    return restoresIn(this.#options.lineage.current).length > 0;
+  }
+
+  #hasCheck(state: Check['state']): boolean {
+    return [...this.#checks].some((each) => each.state === state);
+  }
+
+  #noteIfCleared(): void {
+    const isPending = this.#hasCheck('UNANSWERED') || this.#hasCheck('CHECKING');
+    if (this.#hasCheck('CLEAR') && !isPending) this.#wasCleared = true;
+  }
+
+  /** Returns why the heartbeats have ended. */
+  async #beat(check: Check, send: SendHeartbeat, signal: AbortSignal, onReply: () => void): Promise<string> {
+    const { instance, lineage, clock } = this.#options;
     while (!signal.aborted && !this.halted.aborted) {
+      const own = { provisioner: instance, startedAt: this.#startedAt, lineage: lineage.current };
       try {
-        const own = this.#heartbeat();
-        this.#judge(own, await send(own), sequences);
-        this.#hasReply = true;
+        this.#judge(check, own, await send(own));
       } catch (error) {
-        this.#hasReply = false;
-        if (error instanceof RpcError && error.code === status.UNIMPLEMENTED) return void this.#clear();
-        if (!this.isCleared) return this.whyHalted ?? describeCallFailure(messageOf(error));
+        // A discovery service of an older release cannot list anything.
+        const isOlder = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
+        if (isOlder) check.state = 'CLEAR';
+        else if (!check.isAdmitted) return describeCallFailure(messageOf(error));
       }
-      if (this.halted.aborted) break;
-      if (this.isCleared) onCleared();
-      await sleep(clock, intervalMs[this.isCleared ? 'cleared' : 'checking'], signal).catch(() => {});
+      this.#noteIfCleared();
+      onReply();
+      await sleep(clock, intervalMs[this.isCleared ? 'clear' : 'checking'], signal).catch(() => {});
     }
-    return this.whyHalted ?? 'the watch was stopped';
+    return 'the watch was stopped';
   }
 
-  #heartbeat(): Heartbeat {
-    const { instance, lineage } = this.#options;
-    return { provisioner: instance, startedAt: this.#startedAt, lineage: lineage.current };
-  }
-
-  /** @param sequences those of the previous reply. Only a new heartbeat shows that a listed provisioner is alive. */
-  #judge(own: Heartbeat, { others, uptimeMs }: HeartbeatReply, sequences: Map<string, number>): void {
+  #judge(check: Check, own: Heartbeat, { others, uptimeMs }: HeartbeatReply): void {
     const rivals = others.filter((other) => mustYield(own, other));
     const alive = rivals.find(
-      ({ provisioner, sequence }) => sequence > (sequences.get(provisioner) ?? sequence),
+      ({ provisioner, sequence }) => sequence > (check.sequences.get(provisioner) ?? sequence),
     );
-    sequences.clear();
-    for (const { provisioner, sequence } of rivals) sequences.set(provisioner, sequence);
-    if (alive !== undefined) this.#halt(alive.address);
-    else if (rivals.length === 0 && uptimeMs >= reconnectMs) this.#clear();
+    if (alive !== undefined) this.#halt(own, alive);
+    const mayLackOriginal = !this.#wasCleared && check.state !== 'CLEAR' && uptimeMs < reconnectMs;
+    check.state = rivals.length > 0 || mayLackOriginal ? 'CHECKING' : 'CLEAR';
+    check.sequences = new Map(rivals.map(({ provisioner, sequence }) => [provisioner, sequence]));
   }
 
-  #clear(): void {
-    this.#isChecked = true;
-    this.#decide();
-  }
-
-  #halt(address: string): void {
+  #halt(own: Heartbeat, { address, lineage }: LiveProvisioner): void {
     if (this.halted.aborted) return;
-    const why = `this provisioner is a restored copy, and its original is running at ${address}; it touches no node until it is restarted`;
+    const rival = descendsFrom(own.lineage, lineage) ? 'its original' : 'another copy';
+    const why = `this provisioner is a restored copy, and ${rival} is running at ${address}; it touches no node until it is restarted`;
     this.#options.log.error({ event: 'original_running', address }, why);
     this.#halted.abort(why);
-    this.#decide();
   }
 }
