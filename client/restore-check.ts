@@ -13,7 +13,7 @@ export function whyOtherSite(
   { restores }: GetStatusResponse,
 ): string | undefined {
   if (restores?.ids.includes(id)) return undefined;
-  return `context ${context} is for a restored copy, but the provisioner at ${address} does not have that copy's store`;
+  return `context ${context} and its directory are for a restored copy, but the provisioner at ${address} does not have that copy's store`;
 }
 
 /** @throws RpcError FAILED_PRECONDITION */
@@ -24,6 +24,6 @@ export function assertRestoredSite(
 ): void {
   const why = whyOtherSite(restore, address, answer);
   if (why === undefined) return;
-  const message = `${why}. Nothing was changed. Use another context or address, or delete ${restore.file} to let this context change that site`;
+  const message = `${why}. Nothing was changed. Use that site's own context and directory, or delete ${restore.file} to lift this limit`;
   throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'NOT_THE_RESTORED_SITE' });
 }

@@ -63,7 +63,10 @@ export async function saveSiteContext(context: SiteContext, options: SaveOptions
     for (let number = 2; taken.includes(name) && !own.includes(name); number++)
       name = `${base.slice(0, 56)}-${number}`;
     const restoreId = restoreIdFor(name, context, contexts, options);
-    const isCurrent = await saveContext(contexts, name, context, taken.includes(name), restoreId);
+    const isKept =
+      options.origin.kind === 'RESTORE' && own.includes(name) && listsAddress(contexts, name, context);
+    const saved = isKept ? contexts.read(name) : context;
+    const isCurrent = await saveContext(contexts, name, saved, taken.includes(name), restoreId);
     return { kind: 'saved', name, isCurrent };
   } catch (error) {
     const isExpected = error instanceof SettingsError || error instanceof CommandError;
@@ -114,6 +117,12 @@ export function restoreOfSite(context: SiteContext, contexts: Contexts): Context
   const own = contexts.names().filter((name) => isSameIdentity(contexts, name, context));
   const restores = own.map((name) => contexts.restoreOf(name));
   return restores.includes(undefined) ? undefined : restores[0];
+}
+
+/** A context of a cluster also lists the other members. */
+function listsAddress(contexts: Contexts, name: string, { provisioner, discovery }: SiteContext): boolean {
+  const existing = contexts.read(name);
+  return existing.discovery === discovery && (existing.provisioner ?? '').split(',').includes(provisioner);
 }
 
 function isSameIdentity(contexts: Contexts, name: string, { tls_cert }: SiteContext): boolean {

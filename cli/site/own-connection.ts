@@ -10,7 +10,8 @@ import { isOnKubernetes } from './layout.js';
 import { readSettings } from './settings.js';
 
 /** Ignores the contexts of other directories, and trusts the site's own CA, so that the answer cannot come from another site. */
-export function connectionTo(site: string, options: ConnectionOptions, { env }: Terminal): ConnectionOptions {
+export function connectionTo(site: string, given: ConnectionOptions, { env }: Terminal): ConnectionOptions {
+  const options = limitToSite(site, given, env);
   const own = contextOf(site);
   const settings = readSettings(site, 'provisioner');
   if (settings.get('tls.mode') === 'insecure')
@@ -21,8 +22,17 @@ export function connectionTo(site: string, options: ConnectionOptions, { env }: 
   if (options.context !== undefined || usesContext) return { tlsCa, ...options };
   const identity = !env.SLIPWAY_TLS_CERT &&
     existsSync(own.tls_key) && { tlsCert: own.tls_cert, tlsKey: own.tls_key };
-  const restore = ignoreErrors(() => restoreOfSite(own, Contexts.required(env)));
-  return { provisioner: env.SLIPWAY_PROVISIONER || own.provisioner, tlsCa, ...identity, restore, ...options };
+  return { provisioner: env.SLIPWAY_PROVISIONER || own.provisioner, tlsCa, ...identity, ...options };
+}
+
+/** For a command that uses both a site's files and a provisioner. If the files are a copy's, it must not change the original. */
+export function limitToSite<Options extends ConnectionOptions>(
+  site: string,
+  options: Options,
+  env: Environment,
+): Options {
+  const restore = ignoreErrors(() => restoreOfSite(contextOf(site), Contexts.required(env)));
+  return restore === undefined ? options : { ...options, restore };
 }
 
 /** Returns the path of the CA in the selected context, if there is one. */

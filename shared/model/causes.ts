@@ -452,7 +452,7 @@ export const deferrals = {
   ENROLMENT_CLOSED: {
     meaning: 'enrolment is closed',
     remedy:
-      'The store is new, restored or failed over, and may lack bindings. Follow the advice of "slipway status", which ends with "slipway identity open"',
+      'The store is new, restored or failed over, and may lack bindings. "slipway status" shows whether to restore it before "slipway identity open"',
     origin: 'ENROLMENT_CLOSED',
     deferredBy: 'ENROLMENT',
   },

@@ -32,8 +32,15 @@ test('a copy changes neither its original nor a node, until it replaces the orig
     err: expect.stringContaining('Nothing was changed'),
   });
   expect(await run('status', ...inDrill)).toMatchObject({ err: expect.stringContaining('can only read') });
-  const ofCopy = await run('backup', join(root, 'mixed'), '--site', directory);
-  expect(ofCopy).toMatchObject({ code: 1, err: expect.stringContaining('is for a restored copy') });
+  // These commands use the copy's files, and the current context or the copy's address.
+  for (const command of [
+    ['backup', join(root, 'mixed')],
+    ['operator', 'revoke', 'viewer'],
+    ['ca', 'rotate'],
+  ]) {
+    const result = await run(...command, '--site', directory);
+    expect(result).toMatchObject({ code: 1, err: expect.stringContaining('are for a restored copy') });
+  }
   expect((await json('status')).pause.paused).toBe(false);
 
   const { api } = await freePorts(['api']);

@@ -43,6 +43,8 @@ export function defineBackup(backup: Command, terminal: Terminal): void {
         writeBackup(site, file, { ...options, recipients }, output, progress),
       );
       for (const line of summaryLines(site, written, recipients)) terminal.out(`${printable(line)}\n`);
+      if (recipients.length === 0 && file.endsWith('.age'))
+        terminal.err(`warning: ${printable(file)} is not encrypted, despite its name; pass --recipient\n`);
       const copies = written.keys.site;
       if (copies.length > 0 && !copies.includes(sitePaths.siteCaKey))
         terminal.err(

@@ -32,6 +32,7 @@ import {
 import { reissueSiteCredentials } from '../../site/certs/renew.js';
 import { type CaKind, caKinds } from '../../site/file-table.js';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
+import { limitToSite } from '../../site/own-connection.js';
 import { siteRevocations } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
 import { checkServices, type ServiceCheck } from './check-services.js';
@@ -87,8 +88,9 @@ export function defineRotate(ca: Command, terminal: Terminal): void {
     .option('--skip-unreachable', 'do not wait for discovery instances that cannot be reached')
     .option('-y, --yes', 'confirm that outside clients, images and operators are ready')
     .option('--again', 'start a rotation of a CA that has been rotated before');
-  addConnectionOptions(command, 'provisioner').action(async (named: CaKind[], options: Options) => {
-    const site = findSite(options, terminal);
+  addConnectionOptions(command, 'provisioner').action(async (named: CaKind[], given: Options) => {
+    const site = findSite(given, terminal);
+    const options = limitToSite(site, given, terminal.env);
     const rotations = readRotations(site);
     const last = rotations.at(-1);
     const open = last?.step === 'finish' ? undefined : last;

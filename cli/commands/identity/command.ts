@@ -76,7 +76,8 @@ export function defineIdentity(identity: Command, terminal: Terminal): void {
   )
     .option('--for <DURATION>', 'length of the window, at most 30d; 0 closes it (default: 1h)', parseWindow)
     .action((names: string[], options) => allowRebind(names, options, terminal));
-  define('open', 'Let new nodes enrol again after a restore or a failover')
+  define('open', 'Let new nodes enrol, on a new production site or after a restore or a failover')
+    .option('-y, --yes', 'do not ask if the store appears to be lost')
     .option('--keep-revision', 'keep the restored revision of published profiles, without "slipway apply"')
     .action((options) => open(options, terminal));
 }

@@ -119,7 +119,8 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
     await installSite(site, runtime, terminal);
     let isClosed = created.isNew && options.production === true;
     if (isClosed && runtime === 'systemd') isClosed = !(await openNewStore(context, terminal));
-    terminal.out(nextSteps({ site, network, runtime, context, saved, preset: created.preset, isClosed }));
+    const { preset, isNew } = created;
+    terminal.out(nextSteps({ site, network, runtime, context, saved, preset, isNew, isClosed }));
   } finally {
     // The files have changed even if a unit does not start, and a second run would have nothing to list.
     if (!created.isNew) terminal.out(describeChanges(site, created, runtime));

@@ -21,6 +21,7 @@ export interface WrittenSite {
   readonly context: SiteContext;
   /** Undefined with --no-context. */
   readonly saved: SavedContext | undefined;
+  readonly isNew: boolean;
   /** True if the site is new, and its store has yet to be opened. */
   readonly isClosed: boolean;
 }
@@ -41,7 +42,7 @@ Schedule an encrypted backup, for example daily. RECIPIENT is a public key from 
 export function nextSteps(written: WrittenSite): string {
   const { site, context, saved, preset, isClosed } = written;
   const adoptsBackups = preset.recommended.some(({ setting }) => setting === 'backup_within');
-  return `Created a site in ${site}. Its certificates are valid for ${lifetimeDays.service / 365} years; "slipway certs renew" extends them.
+  return `${written.isNew ? 'Created a site' : 'Rewrote the site'} in ${site}. Its certificates are valid for ${lifetimeDays.service / 365} years; "slipway certs renew" extends them.
 
 ${startSteps(written)}
 

@@ -24,6 +24,7 @@ import {
   holdersOf,
   type OperatorSite,
 } from '../../site/operators.js';
+import { limitToSite } from '../../site/own-connection.js';
 import { appendToList } from '../../site/revocation-list.js';
 import type { Terminal } from '../../terminal.js';
 
@@ -47,7 +48,8 @@ export async function revokeOperator(who: string, options: RevokeOptions, termin
   const site = connectedSite(options, terminal);
   const files = site?.revocationFiles ?? [];
   const selection = await select(who, site, terminal);
-  const { enforcedBy, unconfirmed } = await withOperators(options, terminal, async (connection) => {
+  const limited = site === undefined ? options : limitToSite(site.directory, options, terminal.env);
+  const { enforcedBy, unconfirmed } = await withOperators(limited, terminal, async (connection) => {
     const { client, call, target } = connection;
     const own = target.tls && holderOf(certificatesIn(target.tls.cert));
     if (own && selection.keyHashes.includes(own.keyHash) && !options.yes) {

@@ -33,7 +33,7 @@ export class RunningSite {
   #userData = '';
 
   /** Creates the site's directory and namespace. With several replicas, the caller adds the database's Secret. */
-  static async create(server: ApiServer, replicas = 1): Promise<RunningSite> {
+  static async create(server: ApiServer, replicas = 1, isProduction = true): Promise<RunningSite> {
     const operator = new Workstation(server);
     const path = join(operator.home, 'clock');
     mkdirSync(path);
@@ -43,14 +43,17 @@ export class RunningSite {
       extraVolumes: [{ name: 'clock', hostPath: { path } }],
       extraVolumeMounts: [{ name: 'clock', mountPath: path }],
     });
-    await operator.createSite({
-      image: { tag: 'latest' },
-      service: { type: 'LoadBalancer' },
-      postgres: { secret: replicas > 1 ? 'slipway-postgres' : '' },
-      discovery: withClock({ SLIPWAY_REPORT_INTERVAL: '1s', SLIPWAY_CHECK_IN_INTERVAL: '2s' }),
-      provisioner: { ...withClock({}), replicas, secretDirectories: ['own'] },
-      dashboard: { enabled: true },
-    });
+    await operator.createSite(
+      {
+        image: { tag: 'latest' },
+        service: { type: 'LoadBalancer' },
+        postgres: { secret: replicas > 1 ? 'slipway-postgres' : '' },
+        discovery: withClock({ SLIPWAY_REPORT_INTERVAL: '1s', SLIPWAY_CHECK_IN_INTERVAL: '2s' }),
+        provisioner: { ...withClock({}), replicas, secretDirectories: ['own'] },
+        dashboard: { enabled: true },
+      },
+      isProduction,
+    );
     return new RunningSite(operator, await DockerCluster.create(operator), clock);
   }
 

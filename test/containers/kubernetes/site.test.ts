@@ -32,12 +32,13 @@ async function dashboardNodes({ operator, cluster }: RunningSite): Promise<strin
   return (await fetch(pod.url('http', '/api/nodes'), { headers: { cookie } })).text();
 }
 
-/** Takes a backup while web-2 is off, loses the directory and the namespace, and unpacks the backup. */
+/** Takes a backup while web-2 is off, loses the directory, its context and the namespace, and unpacks the backup. */
 async function loseSite(site: RunningSite): Promise<void> {
   const { operator, cluster } = site;
   await site.switchOff('web-2');
   await operator.run(guide('slipway backup'));
   rmSync(operator.site, { recursive: true });
+  await site.output('context', 'remove', 'site');
   await operator.useNewNamespace();
   await cluster.sync();
   await operator.run(guide('slipway restore'), operator.home);
@@ -61,6 +62,8 @@ async function expectRenewals(site: RunningSite): Promise<void> {
   for (const name of nodes)
     await expect.poll(() => serials.includes(site.certificate(name).serialNumber), patiently).toBe(false);
   expect(await site.output('status', '--json')).toContain('ENROLMENT_CLOSED');
+  // The context that the restore has created may change the site.
+  await site.output('resume');
 }
 
 /** Restores the last backup over the running site, after a retirement that must survive. */
@@ -86,7 +89,8 @@ describe.skipIf(!canRun)("the chart's pods", () => {
   });
 
   test('provision nodes, and renew them after a restore to a new volume', async () => {
-    const site = await RunningSite.create(server);
+    // Unlike a production site, this one has the starter helper.
+    const site = await RunningSite.create(server, 1, false);
     await site.install();
     await expect.poll(() => dashboardNodes(site), patiently).toContain('web-1');
     site.switchOn('without-profile');

@@ -62,9 +62,9 @@ export class Workstation {
   }
 
   /** Creates a site and its namespace. */
-  async createSite(values: object): Promise<void> {
+  async createSite(values: object, isProduction = true): Promise<void> {
     const [init = ''] = guide('slipway init').split('\n');
-    await this.run(init, this.home);
+    await this.run(isProduction ? init : init.replace(' --production', ''), this.home);
     await this.useNewNamespace();
     this.write('helm-values.yaml', JSON.stringify(values));
   }

@@ -6,6 +6,7 @@ import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect } from 'vitest';
 import { parse } from 'yaml';
 import { siteToBackUp } from '../backup-suite.js';
+import { slipway } from '../fakes/fake-terminal.js';
 import { startService, type TestProcess } from './site-processes.js';
 
 export const patiently = { timeout: 180_000, interval: 300 };
@@ -113,6 +114,12 @@ export async function loseAndRestore(site: ProductionSite, loseStore: () => Prom
   expect((await problems())?.find(({ kind }) => kind === 'ENROLMENT_CLOSED')?.advice).toMatch(
     /slipway restore.*slipway identity open/,
   );
+  const real = boot('real', userData);
+  await shows('KEY_UNKNOWN', 'identity', 'pending', '--json');
+  const env = { HOME: site.root, XDG_CONFIG_HOME: join(site.root, 'config') };
+  const declined = await slipway(['identity', 'open'], { env, now: new Date(), answer: 'n' });
+  expect(declined).toMatchObject({ code: 1, err: expect.stringContaining('the store is lost') });
+  await real.stop();
   boot('stranger', userData);
   await shows('ENROLMENT_CLOSED', 'identity', 'pending', '--json');
   expect((await site.json('identity', 'list')).bindings).toEqual([]);

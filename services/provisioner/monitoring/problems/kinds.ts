@@ -11,7 +11,10 @@ export const problemKinds = {
     'WARNING',
     'Run `slipway why` for the nodes that `slipway status` names, and retire those that are gone.',
   ],
-  STORE_UNWRITABLE: ['CRITICAL', 'Free space in `data_dir` or, in a cluster, check the database.'],
+  STORE_UNWRITABLE: [
+    'CRITICAL',
+    'Free space in `data_dir` or, in a cluster, check the database. If that has lost its data, stop the members and run `slipway restore`.',
+  ],
   SIGNER_UNAVAILABLE: ['CRITICAL', 'Repair the signer or replace its file. No restart is needed.'],
   FILE_INVALID: ['WARNING', 'Replace the file. The provisioner reloads it without a restart.'],
   PROFILES_INVALID: ['WARNING', 'Correct the files, and check them with `slipway profiles check`.'],
