@@ -118,10 +118,11 @@ export class PostgresKeyedStore implements KeyedStore<string> {
   }
 }
 
-/** Returns true if the site has any entry or counter, apart from its announced problems. */
+/** Returns true if the site has any entry or counter, apart from those that every member writes on its own. */
 export async function hasKeyedData(database: Queryable): Promise<boolean> {
   const { schema } = database;
-  const text = `select where exists (select from ${schema}.keyed where (space, key) <> ('site', 'problems'))
+  const text = `select where exists (
+                  select from ${schema}.keyed where (space, key) not in (('site', 'problems'), ('site', 'lineage')))
                 or exists (select from ${schema}.counters)`;
   return (await database.query(text)).length > 0;
 }
