@@ -1,12 +1,44 @@
 // Tests that a production site withstands the loss of its store, and a restored copy beside it.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../cli/demo/launch/ports.js';
-import { loseAndRestore, nodeName, openWithNode, productionSite } from '../support/e2e/production-site.js';
+import {
+  loseAndRestore,
+  nodeName,
+  openWithNode,
+  patiently,
+  productionSite,
+} from '../support/e2e/production-site.js';
 import { startService } from '../support/e2e/site-processes.js';
+
+/** Gives a site a chat webhook for problems and bindings. Returns a function that returns all posted text. */
+async function addChat(directory: string): Promise<() => string> {
+  let posted = '';
+  const server = createServer((request, response) => {
+    request.on('data', (chunk) => {
+      posted += chunk;
+    });
+    request.on('end', () => response.end('ok'));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const chat = {
+    name: 'chat',
+    url,
+    format: 'slack',
+    interval: '1s',
+    types: ['problem-started', 'binding-changed'],
+  };
+  appendFileSync(join(directory, 'provisioner.yaml'), `webhooks: ${JSON.stringify([chat])}\n`);
+  return () => posted;
+}
 
 test('a lost data_dir gives no name away, and its backup brings the node back', {
   timeout: 400_000,
@@ -43,6 +75,7 @@ test('a copy changes neither its original nor a node, until it replaces the orig
   }
   expect((await json('status')).pause.paused).toBe(false);
 
+  const posted = await addChat(directory);
   const { api } = await freePorts(['api']);
   const atCopy = [...inDrill, '--provisioner', `127.0.0.1:${api}`];
   const copy = startService('provisioner', directory, { SLIPWAY_LISTEN: `127.0.0.1:${api}` });
@@ -57,6 +90,8 @@ test('a copy changes neither its original nor a node, until it replaces the orig
   await ok('identity', 'retire', nodeName, ...atCopy);
   await site.renews('real');
   expect(role).toThrow('ENOENT');
+  await expect.poll(posted, patiently).toContain('its original is running');
+  expect(posted()).not.toContain(nodeName);
 
   // The original leaves its entry at discovery, as a host that has lost power does.
   await copy.stop();
