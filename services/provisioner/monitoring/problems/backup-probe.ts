@@ -3,7 +3,6 @@
 import { z } from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';
-import type { Publication } from '../../changes/revisions/revision-store.js';
 import type { Binding } from '../../model/binding.js';
 import { type KeyedStore, siteSpace } from '../../store/keyed-store.js';
 
@@ -14,7 +13,7 @@ export interface BackupProbeOptions {
   /** Returns the bindings of this member. */
   readonly bindings: () => Iterable<Pick<Binding, 'boundAt' | 'retired'>>;
   readonly revisions: {
-    history(): Promise<{ readonly publications: readonly Pick<Publication, 'at' | 'sequence'>[] }>;
+    history(): Promise<{ readonly publications: readonly { at: number; sequence: number }[] }>;
   };
   readonly clock: Clock;
 }

@@ -1,9 +1,11 @@
+// Tests the copy guard of provisioners against the heartbeat list of a discovery service.
+
 import { status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { LiveProvisioners } from '../../../discovery/registry/provisioners.js';
-import { CopyGuard, type SendHeartbeat } from './copy-guard.js';
+import { LiveProvisioners } from '../../services/discovery/registry/provisioners.js';
+import { CopyGuard, type SendHeartbeat } from '../../services/provisioner/transport/sightings/copy-guard.js';
+import { RpcError } from '../../shared/grpc/errors.js';
+import { FakeClock } from '../support/fakes/fake-clock.js';
 
 async function discovery(uptimeMs = 60_000) {
   const clock = new FakeClock();
