@@ -2,10 +2,11 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../cli/demo/launch/ports.js';
 import { loseAndRestore, openWithNode, productionSite } from '../support/e2e/production-site.js';
 import { startService } from '../support/e2e/site-processes.js';
+import { FaultProxy } from '../support/fault-proxy.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 
 const postgres = sharedPostgres();
@@ -22,15 +23,19 @@ test('an empty database gives no name away, and its backup brings the node back'
 });
 
 test('the members of a restored cluster keep working through a failover', { timeout: 400_000 }, async () => {
-  const { name, url } = await postgres().createDatabase();
-  const site = await productionSite(url);
+  const { name } = await postgres().createDatabase();
+  const { database, api } = await freePorts(['database', 'api']);
+  const routeTo = (port: number) =>
+    FaultProxy.start({ listen: `127.0.0.1:${database}`, target: `127.0.0.1:${port}` });
+  let proxy = await routeTo(postgres().port);
+  onTestFinished(() => proxy[Symbol.asyncDispose]());
+  const site = await productionSite(postgres().url(name, database));
   const { root, file, keyFile, ok, json, hasProblems, apply } = site;
   const { services } = await openWithNode(site);
   await services.provisioner.stop();
   const moved = join(root, 'moved');
   await ok('restore', file, moved, '--force', '--identity', keyFile);
   await ok('context', 'use', 'moved');
-  const { api } = await freePorts(['api']);
   const members = [
     startService('provisioner', moved, { SLIPWAY_CLUSTER_NAME: 'a' }),
     startService('provisioner', moved, {
@@ -48,8 +53,10 @@ test('the members of a restored cluster keep working through a failover', { time
   };
   await reopen();
 
-  // This gives the log a new ID, as the promotion of a standby does.
-  await postgres().sql(name, 'update slipway_prod.log_head set last = last');
+  await using standby = await postgres().createStandby();
+  await proxy[Symbol.asyncDispose]();
+  await standby.sql('postgres', 'select pg_promote()');
+  proxy = await routeTo(standby.port);
   await reopen();
   expect((await json('status')).cluster.members).toMatchObject(
     members.map(() => ({ status: { ready: true } })),
