@@ -12,7 +12,7 @@ export function labelSite(site: string, { transport }: Pick<SiteConnection, 'tra
   return `at site ${printable(site)} (${printable(transport.address)})`;
 }
 
-/** Has only the address if the provisioner does not answer, because some changes also work without it. */
+/** Returns only the address if the provisioner does not answer, because some changes also work without it. */
 export async function fetchSiteLabel(connection: SiteConnection): Promise<string> {
   try {
     const { site } = await connection.call(ProvisionerServiceService.getStatus, {});

@@ -28,7 +28,7 @@ export type SavedContext =
 interface SaveOptions {
   readonly directory: string;
   readonly wanted: string | undefined;
-  /** What has just happened to the directory. */
+  /** Whether `init` has created or rewritten the site, or `restore` has written it. */
   readonly origin:
     | { readonly kind: 'NEW_SITE' | 'SAME_SITE' }
     | { readonly kind: 'RESTORE'; readonly id: string };

@@ -1,4 +1,4 @@
-// Formats what `init --force` has changed in an existing site.
+// Formats the changes that `init --force` has made to an existing site.
 
 import { basename, resolve } from 'node:path';
 import { misplacedContent } from '../../../shared/config/misplaced.js';

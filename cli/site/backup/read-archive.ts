@@ -23,7 +23,7 @@ interface FoundManifest {
   readonly text: string;
 }
 
-/** The means to read an encrypted archive. */
+/** The keys that decrypt an archive, and its decrypted size. */
 export interface Decryption {
   readonly identities: readonly string[];
   readonly plaintextBytes: number;

@@ -69,7 +69,7 @@ function usesHelperOfInit(settings: SettingValues | undefined): boolean {
   return settings.helper_mode !== 'persistent';
 }
 
-/** An already converted site keeps the values that its operator has chosen since. */
+/** A site that was converted earlier keeps the values that its operator has chosen since. */
 function settingsToAdopt(
   settings: SettingValues | undefined,
   hadToken: boolean,

@@ -80,7 +80,7 @@ function takesVolumeFromEnv(site: string): boolean {
   return JSON.stringify(volumeOf(site)).includes(volumeVariable);
 }
 
-/** Returns true if the site's files still say which volume is its own. */
+/** Returns true if the compose file defines the data volume, and .env has its name if that is needed. */
 function namesVolume(site: string): boolean {
   if (!readCompose(site)?.hasIn(['volumes', 'data'])) return false;
   return !takesVolumeFromEnv(site) || lineOf(site, volumeVariable) !== undefined;

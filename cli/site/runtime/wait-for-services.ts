@@ -72,8 +72,8 @@ function certificateOf(site: string, service: Service): X509Certificate | undefi
 }
 
 /**
- * Returns true if an HTTP/2 server answers with this certificate, which tells the service from another program on its
- * port. No request is sent.
+ * Returns true if an HTTP/2 server answers with this certificate, so that another program on the service's port does
+ * not count. No request is sent.
  *
  * @param certificate undefined for a connection without TLS
  */

@@ -29,9 +29,9 @@ export type SendHeartbeat = (heartbeat: Heartbeat) => Promise<HeartbeatReply>;
 
 /** The result of the heartbeats on one connection to discovery. */
 interface Check {
-  /** `CHECKING` while a rival is listed, or may have yet to reconnect. */
+  /** `CHECKING` while a rival (a provisioner to which this one must yield) is listed, or may have yet to reconnect. */
   state: 'UNANSWERED' | 'CHECKING' | 'CLEAR';
-  /** Those of the rivals in the previous reply. Only a new heartbeat shows that a listed provisioner is alive. */
+  /** Each rival's heartbeat number in the previous reply. Only a higher number shows that the rival is alive. */
   sequences: ReadonlyMap<string, number>;
   isAdmitted: boolean;
 }
