@@ -34,6 +34,7 @@ plugins:
       - slipway.provisioner.v1.InspectionService
       - slipway.provisioner.v1.PlanService
       - slipway.provisioner.v1.RevisionService
+      - slipway.provisioner.v1.SecretService
       - slipway.provisioner.v1.AuthorityService
       - slipway.provisioner.v1.ProvisioningEventService
       - slipway.provisioner.v1.WebhookService

@@ -69,6 +69,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./commands/apply/command.js')).defineApply,
       ),
       entry(
+        'secret',
+        "Set, list and delete the profiles' secrets",
+        async () => (await import('./commands/secret/commands.js')).defineSecret,
+      ),
+      entry(
         'plan [ID]',
         'Show what an update would change on each node',
         async () => (await import('./commands/plan/command.js')).definePlan,

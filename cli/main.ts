@@ -29,6 +29,9 @@ process.exitCode = await runSlipway(args, {
   readInput: (maxBytes, options) => readTextStream(process.stdin, maxBytes, options),
   openInput: () => process.stdin,
   ask: isatty(0) ? async (question) => (await import('./ask.js')).ask(question, process) : undefined,
+  askHidden: isatty(0)
+    ? async (question) => (await import('./ask.js')).askHidden(question, process)
+    : undefined,
   now: () => new Date(),
   env: process.env,
   columns: process.stdout.isTTY ? process.stdout.columns || 80 : undefined,

@@ -24,7 +24,7 @@ describe('the slipway command', () => {
     const groups = out.split('\n\n').filter((text) => /^\w+ commands:/.test(text));
     const names = groups.map((text) => text.match(/(?<=^ {2})\S+/gm)?.join(' '));
     expect(names[0]).toBe(
-      'init user-data status fleet why ui identity profiles apply plan update rollout backup',
+      'init user-data status fleet why ui identity profiles apply secret plan update rollout backup',
     );
     expect(names.at(-1)).toBe('events hook-output cluster webhooks helper hosts host release nodes discover');
   });

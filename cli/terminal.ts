@@ -20,6 +20,8 @@ export interface Terminal {
   openInput(): AsyncIterable<Buffer>;
   /** Asks a question on standard error and returns the answer. Undefined if standard input is not a terminal. */
   readonly ask?: ((question: string) => Promise<string>) | undefined;
+  /** Like `ask`, for a secret that may have several lines. */
+  readonly askHidden?: ((question: string) => Promise<string>) | undefined;
   now(): Date;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The terminal width, or undefined if standard output is not a terminal. */

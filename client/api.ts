@@ -12,6 +12,7 @@ import type * as plan from '../shared/gen/readable/slipway/provisioner/v1/plan.j
 import type * as provisioner from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 import type * as revisions from '../shared/gen/readable/slipway/provisioner/v1/revisions.js';
 import type * as rollouts from '../shared/gen/readable/slipway/provisioner/v1/rollouts.js';
+import type * as secrets from '../shared/gen/readable/slipway/provisioner/v1/secrets.js';
 import type * as tokens from '../shared/gen/readable/slipway/provisioner/v1/tokens.js';
 import type * as webhooks from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
 import type { Position, PositionStore } from './position.js';
@@ -285,6 +286,19 @@ export interface Client {
   revokeOperator(keyHashes: readonly string[], name?: string): Promise<operators.RevokeOperatorResponse>;
   /** Lists the revoked keys. */
   revokedOperators(): Promise<operators.ListRevokedOperatorsResponse>;
+  /** Stores a secret's value for all nodes, or for one. It updates no node. Requires the admin role. */
+  setSecret(
+    name: string,
+    value: string | Uint8Array,
+    options?: { readonly node?: string | undefined },
+  ): Promise<secrets.SetSecretResponse>;
+  /** Lists the secrets, or the nodes that have their own value of one. It returns no value. Requires the admin role. */
+  secrets(name?: string): AsyncGenerator<secrets.SecretSummary, void, undefined>;
+  /** Deletes a stored secret, one node's value of it, or with `all` every node's. Requires the admin role. */
+  deleteSecret(
+    name: string,
+    options?: { readonly node?: string | undefined; readonly all?: boolean; readonly force?: boolean },
+  ): Promise<secrets.DeleteSecretResponse>;
   /** Returns the settings that a new node needs beside its token. Requires the admin role. */
   nodeSettings(): Promise<tokens.GetNodeSettingsResponse>;
   /** Returns the names that a join rule covers. Fails unless every live member has the same rules. */

@@ -7,6 +7,7 @@ import type { ListIdentitiesResponse } from '../shared/gen/readable/slipway/prov
 import type { ListProfileInputsResponse } from '../shared/gen/readable/slipway/provisioner/v1/inspection.js';
 import type { PlanNodesResponse } from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
 import type { ListHostsResponse } from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
+import type { ListSecretsResponse } from '../shared/gen/readable/slipway/provisioner/v1/secrets.js';
 import type { ListTokensResponse } from '../shared/gen/readable/slipway/provisioner/v1/tokens.js';
 import { RefusalServiceService } from '../shared/gen/slipway/discovery/v1/refusals.js';
 import {
@@ -33,6 +34,7 @@ import {
   RolloutServiceService as rollouts,
   StartRolloutRequest,
 } from '../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { SecretServiceService as secrets } from '../shared/gen/slipway/provisioner/v1/secrets.js';
 import { TokenServiceService as tokens } from '../shared/gen/slipway/provisioner/v1/tokens.js';
 import { WebhookServiceService as webhooks } from '../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { describeCallFailure } from '../shared/grpc/client/describe-failure.js';
@@ -88,6 +90,8 @@ const optionNames = {
   listEvents: ['filter', 'newestFirst'],
   nodes: ['order', 'descending'],
   allowRebind: ['forMs'],
+  setSecret: ['node'],
+  deleteSecret: ['node', 'all', 'force'],
   issueToken: ['uses', 'validityMs', 'identities', 'requireApproval', 'ephemeralMs', 'joinRule'],
   startRollout: [
     'batchSize',
@@ -286,6 +290,21 @@ export function connect(options: ConnectOptions = {}): Client {
     revokeOperator: (keyHashes, name = '') =>
       call(operators.revokeOperator, { keyHashes: [keyHashes].flat(), name }),
     revokedOperators: () => call(operators.listRevokedOperators, {}),
+    async setSecret(name, value, given = {}) {
+      checkOptions('setSecret', given);
+      return await call(secrets.setSecret, { name, node: given.node, value: Buffer.from(value) }, slow);
+    },
+    async *secrets(name = '') {
+      const pages = pagesOf<ListSecretsResponse>((pageToken) =>
+        call(secrets.listSecrets, { name, pageSize, pageToken }),
+      );
+      for await (const page of pages) yield* page.secrets;
+    },
+    async deleteSecret(name, given = {}) {
+      checkOptions('deleteSecret', given);
+      const { node, all = false, force = false } = given;
+      return await call(secrets.deleteSecret, { name, node, all, force }, slow);
+    },
     nodeSettings: () => call(tokens.getNodeSettings, {}),
     joinRule: (name) => call(tokens.getJoinRule, { name }),
     async issueToken(given = {}) {

@@ -19,6 +19,7 @@ export type * from '../shared/gen/readable/slipway/provisioner/v1/problems.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
 export type { ChangeResult } from '../shared/gen/readable/slipway/provisioner/v1/revisions.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/rollouts.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/secrets.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/tokens.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
 export type {

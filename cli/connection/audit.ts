@@ -20,6 +20,8 @@ const types = [
   EventType.OPERATOR_REVOKED,
   EventType.PROFILES_PUBLISHED,
   EventType.CHANGE_UNDONE,
+  EventType.SECRET_SET,
+  EventType.SECRET_DELETED,
   EventType.TOKEN_ISSUED,
   EventType.TOKEN_REVOKED,
   EventType.HOOK_OUTPUT_REQUEST,

@@ -2,6 +2,7 @@
 
 import { InvalidArgumentError } from 'commander';
 import { DurationError, durationMs } from '../../shared/config/durations.js';
+import { secretNamePattern, secretNameRule } from '../../shared/model/secret-name.js';
 
 /** Parses NAME=VALUE. Repeated options accumulate. */
 export function collectLabel(
@@ -37,4 +38,10 @@ export function parseTimeout(text: string): number {
   const ms = parseSpan(text);
   if (ms > 0) return ms;
   throw new InvalidArgumentError('Expected a duration greater than zero.');
+}
+
+export function parseSecretName(text: string, before: string | undefined): string {
+  if (before !== undefined) throw new InvalidArgumentError('Only one secret is allowed.');
+  if (!secretNamePattern.test(text)) throw new InvalidArgumentError(`Expected ${secretNameRule}.`);
+  return text;
 }

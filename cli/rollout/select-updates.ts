@@ -4,9 +4,9 @@ import type { LeftOutCounts } from '../../shared/gen/slipway/provisioner/v1/chan
 import { type NodeFilter, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { CommandError } from '../command-error.js';
+import { CommandError, exitCodes } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
-import { failedElsewhere, fetchPlan, planApiOf } from '../connection/plan.js';
+import { failedElsewhere, fetchPlan, type Plan, planApiOf } from '../connection/plan.js';
 import { filterOf } from '../options/node-filter.js';
 import { withNodeProgress } from '../presentation/text/progress.js';
 import type { Terminal } from '../terminal.js';
@@ -32,6 +32,8 @@ export interface UpdateOptions {
   readonly force: boolean;
   readonly allowRemoval: boolean | undefined;
   readonly reuseAssessments?: boolean;
+  /** Limits the selection to the nodes that use this secret. */
+  readonly secret?: string | undefined;
 }
 
 /** Plans cover only confirmed nodes, so the plan for this filter has only the state of the profiles and settings. */
@@ -44,13 +46,15 @@ export const noPlannedNodes: NodeFilter = filterOf({ state: [NodeState.SHUT_DOWN
  */
 export async function selectUpdates(
   provisioner: Connection<unknown>,
-  { filter, matching, isOneUpdate, isPartial, force, allowRemoval, reuseAssessments }: UpdateOptions,
+  options: UpdateOptions,
   terminal: Terminal,
 ): Promise<UpdateSelection> {
+  const { filter, isOneUpdate, isPartial, force, allowRemoval, reuseAssessments, secret } = options;
   const api = planApiOf(provisioner);
-  const plan = await withNodeProgress(terminal, 'Planning', (report) =>
+  const wholePlan = await withNodeProgress(terminal, 'Planning', (report) =>
     fetchPlan(api, filter, { allowRemoval, force, reuseAssessments }, report),
   );
+  const plan = secret === undefined ? wholePlan : narrowToSecret(wholePlan, secret);
   if (!plan.updatesEnabled)
     throw new CommandError('updates need node_keys, which is off; use slipway reprovision');
   if (plan.revisionChanged)
@@ -62,6 +66,7 @@ export async function selectUpdates(
     terminal.err(`warning: ${problem}\n`);
   }
   const plans = new Map(plan.nodes.map((node) => [node.identity, node]));
+  const matching = options.matching.filter(({ identity }) => secret === undefined || plans.has(identity));
   const unselected: NodePlan[] = [];
   let unconfirmed = 0;
   const selected: MatchedNode[] = [];
@@ -83,6 +88,16 @@ export async function selectUpdates(
     fingerprints: selected.map(({ identity }) => plans.get(identity)?.fingerprint ?? ''),
     leftOut,
   };
+}
+
+/** @throws CommandError if no node uses the secret */
+function narrowToSecret(plan: Plan, secret: string): Plan {
+  const nodes = plan.nodes.filter(({ secrets }) => secrets.includes(secret));
+  if (nodes.length > 0) return { ...plan, nodes };
+  throw new CommandError(
+    `no configured node that matches uses the secret ${secret}; "slipway secret list" shows the names`,
+    { exitCode: exitCodes.notFound },
+  );
 }
 
 /** Returns, for example, `2 nodes that would not change` for each reason. */

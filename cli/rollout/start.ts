@@ -73,6 +73,7 @@ export interface RolloutFlags extends ConnectionOptions, FilterOptions {
   readonly address?: string;
   readonly force?: true;
   readonly allowRemoval?: true;
+  readonly secret?: string;
 }
 
 export interface Invocation {
@@ -145,7 +146,7 @@ export function hasRolloutFlags(flags: RolloutFlags): boolean {
 /** @throws CommandError, or SilentExitError if a node failed or the rollout stopped early */
 export async function runRollout(invocation: Invocation, terminal: Terminal): Promise<void> {
   const { name, identity, flags } = invocation;
-  if (identity === undefined && !hasFilter(flags) && flags.all === undefined) {
+  if (identity === undefined && !isNarrowed(flags) && flags.all === undefined) {
     throw new UsageError(
       `${name} needs a node: pass its ID, a filter such as --match or --profile, or --all`,
     );
@@ -202,7 +203,7 @@ async function selectAndRoll(
   terminal: Terminal,
 ): Promise<void> {
   const { name, identity, flags } = invocation;
-  const { force = false, allowRemoval } = flags;
+  const { force = false, allowRemoval, secret } = flags;
   const filter = filterOf(flags, identity === undefined ? [] : [identity]);
   const matching = await findNodes(provisioner, filter, flags, terminal);
   if (matching.length === 0) {
@@ -214,12 +215,12 @@ async function selectAndRoll(
     throw new CommandError(`no nodes match${advice}`, { exitCode: exitCodes.notFound });
   }
   const isOneUpdate = isUpdateById(invocation);
-  const isPartial = identity !== undefined || hasFilter(flags);
+  const isPartial = identity !== undefined || isNarrowed(flags);
   const selection =
     name === 'update'
       ? await selectUpdates(
           provisioner,
-          { filter, matching, isOneUpdate, isPartial, force, allowRemoval },
+          { filter, matching, isOneUpdate, isPartial, force, allowRemoval, secret },
           terminal,
         )
       : { selected: matching, revision: '', fingerprints: [] };
@@ -229,7 +230,12 @@ async function selectAndRoll(
 }
 
 function isUpdateById({ name, identity, flags }: Omit<Invocation, 'args'>): boolean {
-  return name === 'update' && identity !== undefined && !hasFilter(flags);
+  return name === 'update' && identity !== undefined && !isNarrowed(flags);
+}
+
+/** --secret is not among the filters, because only a plan shows which secrets a node uses. */
+function isNarrowed(flags: RolloutFlags): boolean {
+  return hasFilter(flags) || flags.secret !== undefined;
 }
 
 /**

@@ -35,7 +35,8 @@ export const recommendedSettings: readonly RecommendedSetting[] = [
   {
     setting: 'backup_within',
     value: '2d',
-    reason: 'A binding or revision that has no backup after this time is a problem. 0s turns this off.',
+    reason:
+      'A binding, revision or secret that has no backup after this time is a problem. 0s turns this off.',
     acceptsAnyValue: true,
   },
   {

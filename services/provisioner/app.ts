@@ -25,6 +25,7 @@ import { provisionerService } from './api/provisioner-service.js';
 import { createHistoryLoader, recordedEvents } from './api/recorded-events.js';
 import { type Publishing, revisionService } from './api/revision-service.js';
 import { rolloutService } from './api/rollout-service.js';
+import { secretService } from './api/secret-service.js';
 import { tokenService } from './api/token-service.js';
 import { webhookService } from './api/webhook-service.js';
 import { RevisionStore } from './changes/revisions/revision-store.js';
@@ -126,6 +127,7 @@ export async function createApp(
     store: storeProbe.keyed,
     bindings: () => provisioner.nodeKeys.bindings.all.values(),
     revisions: new RevisionStore(stores.keyed),
+    secrets: published?.secrets,
     clock,
   });
   const { peerSettings } = cluster;
@@ -316,6 +318,7 @@ export async function createApp(
         rolloutApi,
         revisionService(publishing, log),
         changeService(publishing?.changes, log),
+        secretService(publishing?.secrets, log),
       ],
       ...(trust.tls && {
         credentials: trust.tls.serverCredentials,

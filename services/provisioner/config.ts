@@ -116,7 +116,7 @@ const fields = {
   update_catch_up: duration({ max: '365d' }).prefault('0s'),
   /** Agents keep the original of each file that they replace, and restore it when a configuration drops the file. */
   keep_originals: flag().default(false),
-  /** The file with the secret key of the digests of delivered files; default: a key in the store. */
+  /** The file with the key of the stored secrets, and of the digests of delivered files. The digests default to a key in the store. */
   digest_key_file: path().optional(),
   /** The provisioning secret. During rotation, a list with the newest first. */
   token: oneOrList(secret()).optional(),

@@ -24,6 +24,12 @@ const conditions = {
   CONFIGURED: { property: 'isConfigured', value: true, label: 'For a configured node' },
   PROFILES: { property: 'hasProfiles', value: true, label: 'With profiles' },
   HELPER: { property: 'hasHelper', value: true, label: 'With a helper' },
+  PUBLISHING: { property: 'isPublishing', value: true, label: 'If the site publishes its profiles' },
+  NOT_PUBLISHING: {
+    property: 'isPublishing',
+    value: false,
+    label: 'If the site reads its profiles from files',
+  },
   CLUSTER: { property: 'isCluster', value: true, label: 'In a cluster' },
 } as const;
 

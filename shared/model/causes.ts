@@ -276,7 +276,14 @@ export const runFailures = {
   SECRET_MISSING: {
     meaning: 'a secret is missing or unusable',
     remedy: [
-      "Provide the secret's file, readable by the provisioner's user. No restart is needed",
+      only(
+        'PUBLISHING',
+        'Store the secret with "slipway secret set", or provide a readable file in secrets_dir',
+      ),
+      only(
+        'NOT_PUBLISHING',
+        "Provide the secret's file, readable by the provisioner's user. No restart is needed",
+      ),
       only('CLUSTER', 'Every member needs the file'),
       only('CONFIGURED', 'Updates leave it alone while the secret is missing'),
     ],

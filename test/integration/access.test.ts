@@ -57,6 +57,7 @@ const changes = 'slipway.provisioner.v1.ChangeService';
 const plans = 'slipway.provisioner.v1.PlanService';
 const provisioner = 'slipway.provisioner.v1.ProvisionerService';
 const rollouts = 'slipway.provisioner.v1.RolloutService';
+const secrets = 'slipway.provisioner.v1.SecretService';
 const tokens = 'slipway.provisioner.v1.TokenService';
 const webhooks = 'slipway.provisioner.v1.WebhookService';
 
@@ -149,6 +150,9 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${rollouts}/ListUntouchedNodes`]: readers,
   [`${rollouts}/StopRollout`]: operators,
   [`${rollouts}/ResumeRollout`]: operators,
+  [`${secrets}/SetSecret`]: ['admin'],
+  [`${secrets}/ListSecrets`]: ['admin'],
+  [`${secrets}/DeleteSecret`]: ['admin'],
   [`${tokens}/GetNodeSettings`]: ['admin'],
   [`${tokens}/GetJoinRule`]: operators,
   [`${tokens}/IssueToken`]: ['admin'],

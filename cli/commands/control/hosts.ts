@@ -21,6 +21,7 @@ import { isFrozen } from '../../connection/names.js';
 import { warnAboutObstacle } from '../../connection/obstacle.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { fetchSiteLabel } from '../../connection/site-label.js';
+import { parseSecretName } from '../../options/parsers.js';
 import type { OperationName } from '../../presentation/describe/rollouts.js';
 import { provisionLine, releaseLine, reprovisionLine, stopLine } from '../../presentation/hosts/control.js';
 import { printJson } from '../../presentation/json/print.js';
@@ -127,6 +128,7 @@ export function defineShutdown(command: Command, terminal: Terminal, args: reado
 }
 
 export function defineUpdate(command: Command, terminal: Terminal, args: readonly string[]): void {
+  command.option('--secret <NAME>', 'select only the nodes whose templates use this secret', parseSecretName);
   addUpdateOptions(command).addHelpText(
     'after',
     '\nWith an ID, waits for the result. With filters or --all, leaves out the nodes that would\n' +

@@ -121,6 +121,16 @@ test('profiles render escapes text, and has an exit code for a failure and for n
   expect((await render('n1', '--facts', '{')).code).toBe(2);
 });
 
+test('a secret without a file may be stored, but only if the profiles are published', async () => {
+  const yaml = oneProfile('secrets: [a, b]', 'configuration: { k: "{{ secrets.a }}{{ secrets.b }}" }');
+  const file = writeProfiles(`secrets_dir: secrets\n${yaml}`, { 'secrets/a': 'value' });
+  expect(await slipway(['profiles', 'check', file])).toMatchObject({ code: 2 });
+  expect(await slipway(['profiles', 'check', file, '--publish'])).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('these secrets were not read: b\n'),
+  });
+});
+
 test('only profiles that are not published need secrets_dir', async () => {
   const yaml = oneProfile('secrets: [pw]', 'configuration: { k: "{{ secrets.pw }}" }');
   const settings = 'tls: {mode: insecure}\ndiscovery: [d:1]\ndata_dir: data\nprofiles: profiles.yaml';

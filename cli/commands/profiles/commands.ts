@@ -97,7 +97,8 @@ async function check(file: string, options: CheckOptions, terminal: Terminal): P
   const isPublished = options.publish ?? (await isInPublishingSite(expandHome(file, terminal.env)));
   const secrets = options.secrets ? 'READ_IF_PRESENT' : 'MASK';
   const needsSecretsDir = isPublished ? undefined : 'UNLESS_PUBLISHED';
-  const loaded = refusal ?? (await load(file, terminal, { secrets, needsSecretsDir }));
+  const loaded =
+    refusal ?? (await load(file, terminal, { secrets, needsSecretsDir, mayBeStored: isPublished }));
   if (loaded instanceof ConfigError) {
     if (!options.json) throw reportInvalid(loaded, terminal);
     terminal.out(jsonDocument({ ok: false, problems: loaded.problems, warnings: [] }));

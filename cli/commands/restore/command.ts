@@ -121,6 +121,9 @@ async function prepareDecryption(
   return decryption;
 }
 
+const storedSecretsStep =
+  '  stored secrets              slipway secret set and delete; updates would deliver the values of the backup\n';
+
 function nextSteps(
   site: string,
   { manifest, runtime, store, kept, newerCas }: RestoredSite,
@@ -158,7 +161,7 @@ Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing
   approvals and retirements   slipway identity approve, retire and forget
   token revocations           slipway token revoke, also for limited tokens that were used since then
   operator revocations        slipway operator revoke
-  profile edits               and edits of secrets, the settings and the helper; then ${isPublishing(site) ? 'run "slipway apply", even without edits' : 'check "slipway plan"'}
+${isPublishing(site) ? storedSecretsStep : ''}  profile edits               and edits of secrets, the settings and the helper; then ${isPublishing(site) ? 'run "slipway apply", even without edits' : 'check "slipway plan"'}
   certificate names           in the profiles; once the site is open, renewals deliver the restored names
 
 ${usesNodeKeys ? 'Then' : 'Closed enrolment has no effect while node_keys is off. After you turn node_keys on,'} let new nodes enrol:

@@ -30,10 +30,13 @@ export function dryRunLines({ manifest, provisioner, problems }: DryRun, isEncry
 
 function storeFacts(store: StoreFacts | undefined): [string, string][] {
   if (store === undefined) return [['store', 'not loaded']];
-  return [
+  const facts: [string, string][] = [
     ['names', `${store.boundNames} bound, ${store.retiredNames} retired`],
     ['node records', `${store.records}`],
   ];
+  if (store.secretValues > 0)
+    facts.push(['stored', count(store.secretValues, 'value of a secret', 'values of secrets')]);
+  return facts;
 }
 
 function profileFacts(profiles: ProfileFacts | undefined): [string, string][] {

@@ -123,6 +123,11 @@ export function describeEvent({ details, node }: Event, view: View): string {
       const how = automatic ? `of ${by} undone automatically` : `undone by ${by}`;
       return printable(`change ${shortChange(change)} ${how}: back to revision ${shortRevision(revision)}`);
     }
+    case 'secretSet':
+    case 'secretDeleted': {
+      const { by, name, node } = details.value;
+      return printable(`by ${by}: ${name}${node === '' ? '' : ` for ${node}`}`);
+    }
     case 'tokenIssued':
     case 'tokenRevoked':
       return printable(`by ${details.value.by}: ${details.value.fingerprint}`);

@@ -223,6 +223,12 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     },
     'change 01234567 of eve undone automatically: back to revision ab12',
   ],
+  [
+    'SECRET_SET',
+    { $case: 'secretSet', value: { by: 'eve', name: 'pw', node: 'db-1' } },
+    'by eve: pw for db-1',
+  ],
+  ['SECRET_DELETED', { $case: 'secretDeleted', value: { by: 'eve', name: 'pw', node: '' } }, 'by eve: pw'],
   ['TOKEN_ISSUED', { $case: 'tokenIssued', value: { by: 'eve', fingerprint: 'ab' } }, 'by eve: ab'],
   ['TOKEN_REVOKED', { $case: 'tokenRevoked', value: { by: 'eve', fingerprint: 'ab' } }, 'by eve: ab'],
   ['UPDATE_STARTED', { $case: 'updateStarted', value: { by: 'eve', force: true } }, 'update --force by eve'],

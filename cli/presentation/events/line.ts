@@ -81,6 +81,8 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.ENROLMENT_OPENED:
     case EventType.OPERATOR_REVOKED:
     case EventType.PROFILES_PUBLISHED:
+    case EventType.SECRET_SET:
+    case EventType.SECRET_DELETED:
     case EventType.TOKEN_ISSUED:
     case EventType.TOKEN_REVOKED:
     case EventType.HOOK_OUTPUT_REQUEST:

@@ -76,7 +76,7 @@ features:
   files: true
 jwt_signing_key: ${sitePaths.signingKey}
 token_file: ${sitePaths.secret}
-# Keeps a copy of the store from revealing short secrets in delivered files.
+# Encrypts the stored secrets, and keeps a copy of the store from revealing short secrets in delivered files.
 digest_key_file: ${sitePaths.digestKey}
 ${nodeKeysSetting(nodeKeys)}# A node that was absent from a rollout receives the update if it returns within this time. 0s turns this off.
 update_catch_up: 30d

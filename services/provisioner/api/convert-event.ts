@@ -198,6 +198,10 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       const { by, change, undo, revision, automatic } = event;
       return { $case: 'changeUndone', value: { by, change, undo, revision, automatic } };
     }
+    case 'SECRET_SET':
+      return { $case: 'secretSet', value: { by: event.by, name: event.name, node: event.forNode ?? '' } };
+    case 'SECRET_DELETED':
+      return { $case: 'secretDeleted', value: { by: event.by, name: event.name, node: event.forNode ?? '' } };
     case 'TOKEN_ISSUED':
       return { $case: 'tokenIssued', value: { by: event.by, fingerprint: event.fingerprint } };
     case 'TOKEN_REVOKED':

@@ -45,6 +45,7 @@ export function toWireNodePlan(plan: PlanPage['nodes'][number]): NodePlan {
     removed: [...removed],
     earlierPaths: rest.earlierPaths ?? [],
     unfrozen: rest.unfrozen ?? false,
+    secrets: [...(rest.secrets ?? [])],
     failedOn: [...(rest.failedOn ?? [])],
     profile,
     modifiedPaths: [...(rest.modifiedPaths ?? [])],

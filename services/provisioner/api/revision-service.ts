@@ -20,6 +20,7 @@ import type { Changes } from '../changes/changes.js';
 import { DamagedRevisionError } from '../changes/revisions/archive.js';
 import type { Publisher } from '../changes/revisions/publisher.js';
 import { changeIdOf, type RevisionStore } from '../changes/revisions/revision-store.js';
+import type { SecretCommands } from '../changes/secrets/secret-commands.js';
 import { describeLoadError } from '../configuration/profiles/file-origin.js';
 import { storableText } from '../history/records/storable-text.js';
 import { SelectionError } from '../selection/selector.js';
@@ -33,6 +34,7 @@ export interface Publishing {
   readonly store: Pick<RevisionStore, 'history' | 'read'>;
   readonly publisher: Publisher;
   readonly changes: Changes;
+  readonly secrets: SecretCommands;
 }
 
 export const revisionArgument = z.string().regex(/^[0-9a-f]{16}$/, 'is not the ID of a revision');

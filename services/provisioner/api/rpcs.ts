@@ -15,6 +15,7 @@ import { PlanServiceService } from '../../../shared/gen/slipway/provisioner/v1/p
 import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RevisionServiceService } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { RolloutServiceService } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { SecretServiceService } from '../../../shared/gen/slipway/provisioner/v1/secrets.js';
 import { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
 import { WebhookServiceService } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import type { Access } from '../../../shared/grpc/server/access.js';
@@ -149,6 +150,11 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     getChange: { access: readers, limits: paged, route: any },
     listChanges: { access: readers, limits: paged, route: any },
     stopChange: { access: operators, limits: dialling, route: any },
+  }),
+  ...declare(SecretServiceService, {
+    setSecret: { access: admins, limits: { maxCalls: 32, maxRequestBytes: 512 << 10 }, route: any },
+    listSecrets: { access: admins, limits: paged, route: any },
+    deleteSecret: { access: admins, limits: dialling, route: any },
   }),
   ...declare(AuthorityServiceService, {
     getAuthorities: { access: readers, limits: paged, route: any },

@@ -35,3 +35,24 @@ it('reports other files, other values of a secret, and a member that does not pu
   expect(await differences(true, { ...ours, profiles: 'a-2', 'profiles/db': '2' })).toEqual(['profiles']);
   expect(await differences(true, { ...otherFiles, publish: 'off' })).toEqual(['profiles', 'publish']);
 });
+
+it.for([
+  [{ secret_file: 'false', hold: 'other' }, []],
+  [{}, ['member b runs an older release; upgrade it']],
+  [{ secret_file: 'true' }, ['member b has pw in its secrets_dir; move it out first']],
+  [{ secret_file: 'false', digest_key_file: 'other' }, ['members a and b differ in digest_key_file']],
+  [{ secret_file: 'false', publish: 'off' }, ['members a and b differ in publish']],
+  [undefined, ['member b does not answer']],
+] as const)('describes why a member with %j could not use a stored secret', async ([theirs, obstacles]) => {
+  const common = { publish: 'on', digest_key_file: 'key', hold: '1m' };
+  const members = [{ name: 'b', instance: 'b', state: 'ACTIVE', peerToken: '' }];
+  const settings = new PeerSettings({
+    membership: { view: { members }, self: { name: 'a', instance: 'a' }, onChange: () => {} } as never,
+    isPublishing: true,
+    digest: async () => common,
+    fetch: async () => (theirs ? { ...common, ...theirs } : Promise.reject(new Error('down'))),
+    clock: new FakeClock(),
+    log: { warn: () => {} } as never,
+  });
+  expect(await settings.describeSecretObstacles('pw')).toEqual(obstacles);
+});

@@ -19,6 +19,9 @@ export const joinPrefix = 'join.';
  */
 export const profileParts = 'profiles/';
 
+/** If a member is asked about a secret, this entry is "true" or "false" for whether its secrets_dir has that name. */
+export const secretFile = 'secret_file';
+
 export interface PeerSettingsOptions {
   readonly membership: Pick<Membership, 'view' | 'self' | 'onChange'>;
   /** True if the profiles come from the store. */
@@ -26,7 +29,7 @@ export interface PeerSettingsOptions {
   /** Returns this member's digests under a member's peer token. */
   readonly digest: (peerToken: string) => Promise<SettingDigests>;
   /** Returns another member's digests under its own peer token. */
-  readonly fetch: (member: Member) => Promise<SettingDigests>;
+  readonly fetch: (member: Member, secretName?: string) => Promise<SettingDigests>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -102,14 +105,29 @@ export class PeerSettings {
     return this.#describe(['publish'], (name) => name.startsWith(joinPrefix));
   }
 
+  /** Returns a line for each live member that is not shown to be able to use a stored secret of this name. */
+  describeSecretObstacles(secretName: string): Promise<string[]> {
+    return this.#describe(
+      [secretFile],
+      (name) => name === 'publish' || name === 'digest_key_file',
+      secretName,
+    );
+  }
+
   /** @param required the settings that an older release lacks */
-  async #describe(required: readonly string[], isCompared: (name: string) => boolean): Promise<string[]> {
+  async #describe(
+    required: readonly string[],
+    isCompared: (name: string) => boolean,
+    secretName?: string,
+  ): Promise<string[]> {
     const { digest, fetch, membership } = this.#options;
     const lines = this.#livePeers().map(async (member) => {
-      const theirs = await fetch(member).catch(() => undefined);
+      const theirs = await fetch(member, secretName).catch(() => undefined);
       if (theirs === undefined) return `member ${member.name} does not answer`;
       if (!required.every((name) => name in theirs))
         return `member ${member.name} runs an older release; upgrade it`;
+      if (theirs[secretFile] === 'true')
+        return `member ${member.name} has ${secretName} in its secrets_dir; move it out first`;
       const ours = await digest(member.peerToken);
       const names = differingSettings(ours, theirs).filter(isCompared).join(', ');
       return names ? `members ${membership.self.name} and ${member.name} differ in ${names}` : [];

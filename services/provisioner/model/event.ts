@@ -347,6 +347,8 @@ type EventDetails =
       readonly automatic: boolean;
     }
   | { readonly type: 'HOOK_OUTPUT_REQUEST'; readonly identity: Identity; readonly by: string }
+  | ({ readonly type: 'SECRET_SET' } & SecretChange)
+  | ({ readonly type: 'SECRET_DELETED' } & SecretChange)
   | { readonly type: 'TOKEN_ISSUED'; readonly by: string; readonly fingerprint: string }
   | { readonly type: 'TOKEN_REVOKED'; readonly by: string; readonly fingerprint: string }
   | ({ readonly type: 'PROBLEM_STARTED'; readonly members: readonly string[] } & SiteProblem)
@@ -368,4 +370,11 @@ export type EventOf<T extends ProvisioningEvent['type']> = Extract<ProvisioningE
 /** Receives events. `publish` never throws or blocks. */
 export interface EventSink {
   publish(event: ProvisioningEvent): void;
+}
+
+interface SecretChange {
+  readonly by: string;
+  readonly name: string;
+  /** The node whose own value has changed. It is not the event's identity, because the node may not exist yet. */
+  readonly forNode: Identity | undefined;
 }

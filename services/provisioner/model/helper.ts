@@ -95,6 +95,8 @@ export interface HelperReply {
   readonly deferralCause?: 'NO_PROFILE' | 'NO_REVISION';
   /** Set if a profile has inserted secrets. */
   readonly secrets?: SecretUse;
+  /** Set with `secrets`: those that the templates have evaluated for this node. */
+  readonly secretNames?: readonly string[];
   /** At most 24 h; undefined if the helper did not set it. */
   readonly retryAfterMs: number | undefined;
   /** Claims for the node's server token, if the helper returned any. */

@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { ConfigError } from '../../../shared/config-error.js';
-import { messageOf } from '../../../shared/errors.js';
+import { ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { warningsTo } from '../../../shared/process/config-check.js';
 import { type Publication, RevisionStore } from '../changes/revisions/revision-store.js';
@@ -11,8 +11,11 @@ import type { loadSettingsOnly } from '../config.js';
 import { loadBundle } from '../configuration/profiles/bundle.js';
 import { ProfileFiles, readBounded } from '../configuration/profiles/files.js';
 import { type LoadedProfiles, loadProfiles } from '../configuration/profiles/load.js';
-import { isPerNode } from '../configuration/profiles/secret-values.js';
-import { SecretFiles } from '../configuration/profiles/secrets/secret-files.js';
+import { firstProblemOf, isPerNode } from '../configuration/profiles/secret-values.js';
+import { hasSecretFile } from '../configuration/profiles/secrets/read.js';
+import { SecretStore } from '../configuration/profiles/secrets/secret-store.js';
+import { SiteSecrets } from '../configuration/profiles/secrets/site-secrets.js';
+import type { StoredSecrets } from '../configuration/profiles/secrets/stored-secrets.js';
 import { readTokenFile } from '../credentials/tokens/token-file.js';
 import { bindingSchema } from '../identity/bindings/bindings.js';
 import { allPartitions } from '../model/partition.js';
@@ -45,6 +48,8 @@ export interface StoreFacts {
   readonly boundNames: number;
   readonly retiredNames: number;
   readonly records: number;
+  /** The values of stored secrets. */
+  readonly secretValues: number;
 }
 
 export interface ProfileFacts {
@@ -68,9 +73,13 @@ export async function inspectRestore(settings: Settings, context: InspectionCont
   await checkCredentials(settings, context);
   const stores = await attempt(context, 'the store', () => openRestoredStore(settings, context));
   try {
-    const store = stores && (await attempt(context, 'the store', () => countEntries(stores)));
+    const secrets =
+      stores && (await attempt(context, 'the store', () => readStoredSecrets(settings, stores, context)));
+    const store = stores && (await attempt(context, 'the store', () => countEntries(stores, secrets)));
     const profiles = await attempt(context, 'the profiles', () =>
-      settings.publish ? inspectRevision(settings, stores?.keyed, context) : inspectFile(settings, context),
+      settings.publish
+        ? inspectRevision(settings, stores?.keyed, secrets, context)
+        : inspectFile(settings, context),
     );
     return { store, profiles };
   } finally {
@@ -124,7 +133,26 @@ async function openRestoredStore({ site, events }: Settings, context: Inspection
   return await openStores({ data_dir: dataDir, site, events }, { clock, log, instance: 'dry-run' });
 }
 
-async function countEntries({ keyed, records }: Stores): Promise<StoreFacts> {
+/** Reports each secret that the backup's key does not open. */
+async function readStoredSecrets(
+  { digest_key_file: keyFile }: Settings,
+  { keyed }: Stores,
+  { fail }: InspectionContext,
+): Promise<StoredSecrets> {
+  // The check of the credentials reports an unusable file.
+  const key = keyFile === undefined ? undefined : ignoreErrors(() => readDigestKeyFile(keyFile));
+  const stored = await new SecretStore(keyed, key, () => '').read();
+  for (const name of stored.names) {
+    const problem = firstProblemOf(stored.secret(name));
+    if (problem !== undefined) fail(problem);
+  }
+  return stored;
+}
+
+async function countEntries(
+  { keyed, records }: Stores,
+  secrets: StoredSecrets | undefined,
+): Promise<StoreFacts> {
   let boundNames = 0;
   let retiredNames = 0;
   for (const { value } of await keyed.load('bindings', allPartitions)) {
@@ -134,12 +162,18 @@ async function countEntries({ keyed, records }: Stores): Promise<StoreFacts> {
     else if (binding.nodeKey !== undefined) boundNames += 1;
   }
   const counts = await records.count({});
-  return { boundNames, retiredNames, records: counts.reduce((sum, { count }) => sum + count, 0) };
+  return {
+    boundNames,
+    retiredNames,
+    records: counts.reduce((sum, { count }) => sum + count, 0),
+    secretValues: secrets?.values.length ?? 0,
+  };
 }
 
 async function inspectRevision(
   settings: Settings,
   keyed: KeyedStore | undefined,
+  storedSecrets: StoredSecrets | undefined,
   context: InspectionContext,
 ): Promise<ProfileFacts | undefined> {
   if (keyed === undefined) return undefined;
@@ -150,7 +184,7 @@ async function inspectRevision(
     return undefined;
   }
   const { set } = await loadBundle(await revisions.read(publication));
-  const secrets = await readSecrets({ set, secretsDirectory: settings.secrets_dir }, context);
+  const secrets = await readSecrets({ set, secretsDirectory: settings.secrets_dir, storedSecrets }, context);
   return { count: set.profiles.length, publication, ...secrets };
 }
 
@@ -169,23 +203,28 @@ async function inspectFile(
 }
 
 async function readSecrets(
-  { set, secretsDirectory }: Pick<LoadedProfiles, 'set' | 'secretsDirectory'>,
+  { set, secretsDirectory, storedSecrets }: Omit<LoadedProfiles, 'warnings'>,
   { directory, progress, warn, fail }: InspectionContext,
 ): Promise<Pick<ProfileFacts, 'secrets' | 'nodeSecretFiles'>> {
   const secrets = set.secrets.size;
+  const isStored = (name: string) => storedSecrets?.secret(name) !== undefined;
+  const inFiles = [...set.secrets.keys()].filter((name) => !isStored(name));
   // Such a directory is usually filled by a secret manager, and the provisioner starts without it.
-  if (secrets > 0 && secretsDirectory !== undefined && !isWithin(secretsDirectory, directory)) {
+  if (inFiles.length > 0 && secretsDirectory !== undefined && !isWithin(secretsDirectory, directory)) {
     warn(`secrets_dir: ${secretsDirectory} is outside the site, so the backup lacks the profiles' secrets`);
     return { secrets, nodeSecretFiles: undefined };
   }
   let nodeSecretFiles = 0;
   // Reading one at a time limits the memory, and the delay of a stop signal.
-  for (const name of set.secrets.keys()) {
+  for (const name of inFiles) {
     progress.signal?.throwIfAborted();
-    const files = await SecretFiles.read(secretsDirectory, [name]);
+    const files = await SiteSecrets.read(secretsDirectory, [name]);
     for (const { message } of files.problems) fail(`the secret ${name}: ${message}`);
     const value = files.addTo(set, undefined).secrets.get(name);
     if (isPerNode(value)) nodeSecretFiles += value.byIdentity.size;
   }
+  for (const name of [...set.secrets.keys()].filter(isStored))
+    if (await hasSecretFile(secretsDirectory, name))
+      fail(`the secret ${name} is both stored and in secrets_dir`);
   return { secrets, nodeSecretFiles };
 }

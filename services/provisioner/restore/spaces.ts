@@ -10,6 +10,7 @@ import { chunkSchema, historySchema } from '../changes/revisions/revision-store.
 import { absencePageSchema, headSchema } from '../changes/rollouts/head-format.js';
 import { claimSchema, entriesSchema } from '../changes/rollouts/rollout.js';
 import { selectionPageSchema } from '../changes/rollouts/rollout-store.js';
+import { storedSecretSchema } from '../configuration/profiles/secrets/secret-store.js';
 import { bindingSchema, tombstoneSchema } from '../identity/bindings/bindings.js';
 import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';
 import { tokenTimesSchema } from '../identity/bindings/token-uses.js';
@@ -39,6 +40,8 @@ const spaceRules: Readonly<Record<Exclude<SpaceName, typeof siteSpace>, SpaceRul
   // A token that was issued after the backup is still valid, so an admin must be able to find it.
   'issued-tokens': merged(issuedTokenSchema, (backup) => backup),
   'revision-chunks': fromBackup(chunkSchema),
+  // No command returns a value, so only a restore can bring back one that was replaced by mistake.
+  secrets: fromBackup(storedSecretSchema),
   // A change names the old log, which ends it without an undo.
   changes: fromBackup(changeSchema),
   'change-scopes': fromBackup(scopePageSchema),

@@ -15,10 +15,11 @@ import { ClusterPlanPeers } from '../api/cluster/plan-peers.js';
 import { peerSurveyor } from '../api/cluster/surveys.js';
 import { Membership, type MemberWork } from '../cluster/membership.js';
 import { registerClusterMetrics } from '../cluster/metrics.js';
-import { PeerSettings } from '../cluster/peer-settings.js';
+import { PeerSettings, secretFile } from '../cluster/peer-settings.js';
 import { WebhookOwners } from '../cluster/webhook-owners.js';
 import type { ProvisionerConfig } from '../config.js';
 import type { ProfileSource } from '../configuration/profiles/profile-source.js';
+import { hasSecretFile } from '../configuration/profiles/secrets/read.js';
 import type { SurveyPeers } from '../selection/selector.js';
 import type { OwnershipStore } from '../store/ownership-store.js';
 import { digestSettings } from './shared-settings.js';
@@ -54,22 +55,24 @@ export function openCluster(config: ProvisionerConfig, context: ClusterContext):
   const { trust, metrics, clock, log } = context;
   const name = config.member?.name ?? hostname();
   const membership = new Membership({ ...context, name, leaseMs: config.cluster.lease });
-  const digest = async (peerToken: string) => {
+  const digest = async (peerToken: string, secretName?: string) => {
     // A plan at another member often follows an edit here within a second.
     await context.profiles?.awaitReload();
-    return digestSettings(
+    const digests = await digestSettings(
       config,
       trust,
       peerToken,
       context.profiles?.current.revision,
       context.profiles?.secretDigests(),
     );
+    if (secretName === undefined) return digests;
+    return { ...digests, [secretFile]: String(await hasSecretFile(config.secrets_dir, secretName)) };
   };
   const peerSettings = new PeerSettings({
     membership,
     isPublishing: config.publish,
     digest,
-    fetch: (member) => peers.settingsOf(member),
+    fetch: (member, secretName) => peers.settingsOf(member, secretName),
     clock,
     log,
   });

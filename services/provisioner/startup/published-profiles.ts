@@ -1,4 +1,4 @@
-// Opens the profiles of a site that publishes them, and builds the publisher and the changes.
+// Opens the profiles of a site that publishes them, and builds the publisher, the changes and the secrets' commands.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
@@ -9,8 +9,10 @@ import type { ChangeContext } from '../changes/context.js';
 import { PublishedOrigin } from '../changes/revisions/published-origin.js';
 import { Publisher, type PublisherOptions } from '../changes/revisions/publisher.js';
 import { RevisionStore } from '../changes/revisions/revision-store.js';
+import { SecretCommands, type SecretCommandsOptions } from '../changes/secrets/secret-commands.js';
 import type { ProvisionerConfig } from '../config.js';
 import { ProfileSource } from '../configuration/profiles/profile-source.js';
+import { SecretStore } from '../configuration/profiles/secrets/secret-store.js';
 import { siteFeatures } from '../configuration/profiles/warnings.js';
 import type { OperatorPause } from '../fleet/pause.js';
 import type { KeyedStore } from '../store/keyed-store.js';
@@ -23,8 +25,9 @@ export interface PublishedSite {
 }
 
 interface PublishingParts
-  extends Pick<PublisherOptions, 'peers' | 'offer'>,
+  extends Pick<PublisherOptions, 'offer'>,
     Pick<ChangeContext, 'membership' | 'rollouts' | 'flushEvents'> {
+  readonly peers: PublisherOptions['peers'] & SecretCommandsOptions['peers'];
   readonly provisioner: Pick<PublisherOptions, 'plannerFor' | 'events'> &
     Pick<ChangeContext, 'planner' | 'rolloutSite' | 'results' | 'nodes'> & {
       readonly pause: Pick<OperatorPause, 'record'>;
@@ -34,6 +37,7 @@ interface PublishingParts
 export interface PublishedProfiles {
   /** It has no revision until it is refreshed. */
   readonly profiles: ProfileSource;
+  readonly secrets: SecretStore;
   /** The caller starts the changes with `watch`, and closes them and the publisher. */
   startPublishing(parts: PublishingParts): Publishing;
 }
@@ -44,7 +48,14 @@ export async function openPublishedProfiles(
   { keyedStore, ...site }: PublishedSite,
 ): Promise<PublishedProfiles> {
   const store = new RevisionStore(keyedStore);
-  const common = { ...site, store, features: siteFeatures(config), secretsDirectory: config.secrets_dir };
+  const secrets = new SecretStore(keyedStore, config.digestKey, site.logId);
+  const common = {
+    ...site,
+    store,
+    secrets,
+    features: siteFeatures(config),
+    secretsDirectory: config.secrets_dir,
+  };
   const profiles = await ProfileSource.from(new PublishedOrigin(common), common);
   const memberName = config.member?.name;
   const startPublishing = ({ provisioner, ...others }: PublishingParts): Publishing => {
@@ -57,7 +68,7 @@ export async function openPublishedProfiles(
       publisher,
       isPaused: () => provisioner.pause.record !== undefined,
     });
-    return { store, publisher, changes };
+    return { store, publisher, changes, secrets: new SecretCommands({ ...parts, keyedStore }) };
   };
-  return { profiles, startPublishing };
+  return { profiles, secrets, startPublishing };
 }

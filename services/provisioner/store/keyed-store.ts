@@ -19,6 +19,7 @@ export type SpaceName =
   | 'rollout-claims'
   | 'rollout-pages'
   | 'rollouts'
+  | 'secrets'
   | 'uses';
 
 export type SiteKey =

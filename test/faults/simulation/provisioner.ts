@@ -101,7 +101,11 @@ interface ProcessBase {
   readonly published?: PublishedProfiles;
 }
 
-const withoutPeers = { describeObstacles: async () => [], differingMembers: async () => [] };
+const withoutPeers = {
+  describeObstacles: async () => [],
+  describeSecretObstacles: async () => [],
+  differingMembers: async () => [],
+};
 
 export class SimulatedProvisioner {
   readonly proc: ProcessInstance;

@@ -142,9 +142,9 @@ export class PostgresServer implements AsyncDisposable {
   }
 
   /** Dumps a database with pg_dump, and returns the file's path. */
-  async dump(database: string): Promise<string> {
+  async dump(database: string, format: 'custom' | 'plain' = 'custom'): Promise<string> {
     const file = join(this.folder, `${randomBytes(6).toString('hex')}.dump`);
-    await this.#run('pg_dump', [...this.#connection, '--format=custom', '--file', file, database]);
+    await this.#run('pg_dump', [...this.#connection, `--format=${format}`, '--file', file, database]);
     return file;
   }
 

@@ -18,6 +18,7 @@ import { certificateRevoked } from '../../../../shared/grpc/server/certificate-a
 import { unary } from '../../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import { encodeDetails } from '../../../../shared/grpc/status-details.js';
+import { secretNamePattern } from '../../../../shared/model/secret-name.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
@@ -85,9 +86,11 @@ export function peerService(
   const implementation: PeerServiceServer = {
     forward: (call, callback) =>
       unary(log, (request: ForwardRequest) => execute(request, call))(call, callback),
-    getSettings: unary(log, async ({ peerToken }: GetSettingsRequest) => {
+    getSettings: unary(log, async ({ peerToken, secretName }: GetSettingsRequest) => {
       checkToken(peerToken);
-      return { digests: await cluster.digestSettings(peerToken) };
+      if (secretName !== undefined && !secretNamePattern.test(secretName))
+        throw invalidField('secret_name', 'is not the name of a secret');
+      return { digests: await cluster.digestSettings(peerToken, secretName) };
     }),
     surveyNodes: unary(log, async ({ peerToken, queryJson }: SurveyNodesRequest) => {
       checkToken(peerToken);

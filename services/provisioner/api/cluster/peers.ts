@@ -110,9 +110,9 @@ export class Peers {
   }
 
   /** @throws RpcError */
-  async settingsOf(member: Member): Promise<SettingDigests> {
+  async settingsOf(member: Member, secretName?: string): Promise<SettingDigests> {
     const { client } = this.#peerOf(member);
-    const request = { peerToken: member.peerToken };
+    const request = { peerToken: member.peerToken, secretName };
     return (await callUnary(client.getSettings.bind(client), request, { timeoutMs: settingsTimeoutMs }))
       .digests;
   }

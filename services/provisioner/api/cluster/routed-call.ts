@@ -20,7 +20,7 @@ export interface Cluster {
   readonly peers: Pick<Peers, 'call'>;
   readonly revoked?: RevokedKeys | undefined;
   readonly peerSettings: Pick<PeerSettings, 'differences'>;
-  readonly digestSettings: (peerToken: string) => Promise<SettingDigests>;
+  readonly digestSettings: (peerToken: string, secretName?: string) => Promise<SettingDigests>;
   readonly clock: Clock;
 }
 

@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { systemClock } from '../../../../shared/async/clock.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { oneProfile } from '../../../../test/support/profiles.js';
+import { SecretStore } from '../../configuration/profiles/secrets/secret-store.js';
 import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
 import { PublishedOrigin } from './published-origin.js';
 import { RevisionStore } from './revision-store.js';
@@ -14,6 +15,7 @@ function open(clock = systemClock) {
   const features = { jwt: true, ed25519: true, upgrades: false, nodeCa: true, sshCa: true };
   const origin = new PublishedOrigin({
     store,
+    secrets: new SecretStore(keyed, undefined, () => site.logId),
     features,
     secretsDirectory: '/secrets',
     logId: () => site.logId,

@@ -1,4 +1,4 @@
-// Follows the current revision in the store, as the origin of a member's profiles.
+// Follows the current revision and the secrets in the store, as the origin of a member's profiles.
 
 import { type Clock, waitAtMost } from '../../../../shared/async/clock.js';
 import { ConfigError } from '../../../../shared/config-error.js';
@@ -9,6 +9,7 @@ import { bundleSizes, loadBundle } from '../../configuration/profiles/bundle.js'
 import { describeLoadError } from '../../configuration/profiles/file-origin.js';
 import type { LoadedProfiles } from '../../configuration/profiles/load.js';
 import type { ProfileOrigin, PublicationStatus } from '../../configuration/profiles/profile-origin.js';
+import type { SecretStore } from '../../configuration/profiles/secrets/secret-store.js';
 import type { ProfileSize } from '../../configuration/profiles/sizes.js';
 import type { SiteFeatures } from '../../configuration/profiles/warnings.js';
 import { isRestoredSince } from '../../model/restored.js';
@@ -17,6 +18,7 @@ import type { History, Publication, RevisionStore } from './revision-store.js';
 
 export interface PublishedOriginOptions {
   readonly store: Pick<RevisionStore, 'history' | 'read'>;
+  readonly secrets: Pick<SecretStore, 'version' | 'read'>;
   readonly features: SiteFeatures;
   /** The provisioner's own `secrets_dir`. */
   readonly secretsDirectory: string | undefined;
@@ -56,13 +58,14 @@ export class PublishedOrigin implements ProfileOrigin {
   }
 
   async hasChanged(): Promise<boolean> {
-    const { store, clock } = this.#options;
-    let version: string | undefined;
-    const reading = store.history().then((history) => {
-      version = history.version;
+    const { store, secrets, clock } = this.#options;
+    let versions: readonly [history: string, secrets: string] | undefined;
+    const reading = Promise.all([store.history(), secrets.version()]).then(([history, ofSecrets]) => {
+      versions = [history.version, ofSecrets];
     });
     await waitAtMost(clock, maxCheckMs, reading);
-    return version !== undefined && version !== this.#history?.version;
+    if (versions === undefined) return false;
+    return versions[0] !== this.#history?.version || versions[1] !== this.#current.storedSecrets?.version;
   }
 
   /** Keeps the revision in use while the store fails. */
@@ -81,14 +84,18 @@ export class PublishedOrigin implements ProfileOrigin {
   /** @throws the store's error */
   async #follow(): Promise<void> {
     const history = await this.#options.store.history();
-    if (history.version === this.#history?.version) return;
-    const [latest] = history.publications;
-    this.#current = latest ? await this.#load(latest) : withoutRevision('none has been published');
+    // In this order, a revision never comes into use without a secret that was set before it.
+    const storedSecrets = await this.#options.secrets.read();
+    const isSameRevision = history.version === this.#history?.version;
+    if (isSameRevision && storedSecrets === this.#current.storedSecrets) return;
+    const loaded = isSameRevision ? this.#current : await this.#load(history.publications[0]);
+    this.#current = { ...loaded, storedSecrets };
     this.#history = history;
   }
 
   /** @throws the store's error */
-  async #load(publication: Publication): Promise<LoadedProfiles> {
+  async #load(publication: Publication | undefined): Promise<LoadedProfiles> {
+    if (publication === undefined) return withoutRevision('none has been published');
     const { store, features, secretsDirectory, log } = this.#options;
     try {
       const bundle = await store.read(publication);

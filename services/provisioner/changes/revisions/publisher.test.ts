@@ -6,6 +6,7 @@ import { RecordingSink } from '../../../../test/support/fakes/recording-sink.js'
 import { oneProfile } from '../../../../test/support/profiles.js';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
 import { ProfileSource } from '../../configuration/profiles/profile-source.js';
+import { SecretStore } from '../../configuration/profiles/secrets/secret-store.js';
 import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
 import { profilesChanged } from '../rollouts/rollout.js';
 import { PublishedOrigin } from './published-origin.js';
@@ -20,6 +21,7 @@ async function open() {
   const state = { logId: 'log' };
   const parts = {
     store: new RevisionStore(keyed),
+    secrets: new SecretStore(keyed, undefined, () => state.logId),
     features: { jwt: true, ed25519: true, upgrades: false, nodeCa: true, sshCa: true },
     secretsDirectory: temporaryDirectory(),
     memberName: 'm1',

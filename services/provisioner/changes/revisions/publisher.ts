@@ -10,7 +10,7 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { PeerSettings } from '../../cluster/peer-settings.js';
 import { type Bundle, loadBundle } from '../../configuration/profiles/bundle.js';
 import type { ProfileSource } from '../../configuration/profiles/profile-source.js';
-import type { SecretProblem } from '../../configuration/profiles/secrets/secret-files.js';
+import type { SecretProblem } from '../../configuration/profiles/secrets/site-secrets.js';
 import type { SiteFeatures } from '../../configuration/profiles/warnings.js';
 import type { EventSink } from '../../model/event.js';
 import { isRestoredSince } from '../../model/restored.js';

@@ -11,7 +11,8 @@ import type { Profile, ProfileSet } from './profile-set.js';
 import { invalid, type ParsedProfiles, readProfilesFile } from './profiles-file.js';
 import { hasAction } from './schema.js';
 import type { ListedSecret } from './secret-values.js';
-import { hasSecretFiles, readSecret } from './secrets/read.js';
+import { hasSecretFile, hasSecretFiles, readSecret } from './secrets/read.js';
+import type { StoredSecrets } from './secrets/stored-secrets.js';
 import { TemplateLoader } from './template-loader.js';
 import { profileWarnings, type SiteFeatures, unusedParts } from './warnings.js';
 
@@ -19,6 +20,8 @@ export interface LoadedProfiles {
   readonly set: ProfileSet;
   /** The absolute path of the directory that holds the set's secrets, if there is one. */
   readonly secretsDirectory: string | undefined;
+  /** Set for the current revision of a site that publishes its profiles. */
+  readonly storedSecrets?: StoredSecrets | undefined;
   /** Each starts with a file. */
   readonly warnings: readonly string[];
 }
@@ -26,6 +29,8 @@ export interface LoadedProfiles {
 export interface LoadOptions {
   /** READ is the default. MASK reads no secret, and neither does READ_IF_PRESENT if secrets_dir has no files. */
   readonly secrets?: 'READ' | 'READ_IF_PRESENT' | 'MASK';
+  /** True if the profiles are for a site that publishes, where a secret without a file may be in the store. */
+  readonly mayBeStored?: boolean;
   /** True if the messages go to a log or to viewers, so that they must not quote an unknown word. */
   readonly isLogged?: boolean;
   /** Makes secrets without secrets_dir a problem. A site that publishes ignores that key. */
@@ -137,7 +142,7 @@ class Loader {
 
   async #readSecrets(profiles: readonly Profile[]): Promise<ProfileSet['secrets']> {
     const { secrets_dir: directory } = this.#file.settings;
-    const { secrets: mode = 'READ', needsSecretsDir } = this.#options;
+    const { secrets: mode = 'READ', needsSecretsDir, mayBeStored } = this.#options;
     const reads =
       mode === 'READ' ||
       (mode === 'READ_IF_PRESENT' && (await hasSecretFiles(this.#files.secretsDirectory ?? '')));
@@ -150,8 +155,9 @@ class Loader {
           async () => {
             if (directory === undefined && needsSecretsDir !== undefined)
               throw new ProfileError(secretsDirAdvice[needsSecretsDir]);
-            if (directory !== undefined && reads)
-              secrets.set(name, await readSecret(this.#files, join(directory, name), this.#warn));
+            if (directory === undefined || !reads) return;
+            if (mayBeStored && !(await hasSecretFile(this.#files.secretsDirectory, name))) return;
+            secrets.set(name, await readSecret(this.#files, join(directory, name), this.#warn));
           },
           `${locate(['secrets', index])}: `,
         );

@@ -14,7 +14,7 @@ export interface ProfileOrigin {
   readonly publication?: PublicationStatus;
   /** The sizes to which this origin has its own limits. */
   readonly sizes?: readonly ProfileSize[];
-  /** The last valid set, loaded without the values of its secrets. It is the same object until another is loaded. */
+  /** The last valid set, without the values of its secrets. It is the same object until the set or a stored secret changes. */
   readonly current: LoadedProfiles;
   /** Why the origin's latest profiles are not in use, or undefined if they are. */
   readonly problem: string | undefined;

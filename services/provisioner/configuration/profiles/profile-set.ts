@@ -17,7 +17,7 @@ import { type ListedSecret, valueFor } from './secret-values.js';
 import { Template, type Variables } from './template.js';
 
 export interface ProfileSet {
-  /** A digest of the set's files. Only the provisioner adds the secrets; see `SecretFiles`. */
+  /** A digest of the set's files. Only the provisioner adds the secrets; see `SiteSecrets`. */
   readonly revision: string;
   readonly profiles: readonly Profile[];
   readonly data: DataTable | undefined;
@@ -80,10 +80,13 @@ export interface Evaluation {
 /** The profile that matches a node cannot produce a valid reply for it. */
 export class RenderError extends ProfileError {
   readonly profile: string;
+  /** The secrets that the profile lists. */
+  readonly secrets: readonly string[];
 
-  constructor(message: string, profile: string, cause: ProfileError) {
+  constructor(message: string, { name, secrets = [] }: ProfileSettings, cause: ProfileError) {
     super(message, { cause, reason: cause.reason });
-    this.profile = profile;
+    this.profile = name;
+    this.secrets = secrets;
   }
 }
 
@@ -109,6 +112,7 @@ export function evaluateProfiles(
     claims: profile.settings.match.join === undefined ? undefined : variables.join?.claims,
     vars,
     secrets: new Map(listed.map((each) => [each, valueFor(set.secrets.get(each), input.identity)])),
+    usedSecrets: new Set<string>(),
   };
   const isMasked = [...shared.secrets.values()].includes(undefined);
   const budget = new RenderBudget();
@@ -121,13 +125,16 @@ export function evaluateProfiles(
     );
     const { files, standardFiles } = profile.secretUse;
     const paths = [...files].flatMap((index) => reply.files[index]?.path ?? []);
-    const secrets = (paths.length > 0 || standardFiles) && { secrets: { paths, standardFiles } };
+    const secrets = (paths.length > 0 || standardFiles) && {
+      secrets: { paths, standardFiles },
+      secretNames: [...shared.usedSecrets],
+    };
     return { reply: { ...reply, ...source, ...secrets }, text };
   } catch (cause) {
     if (!(cause instanceof ProfileError)) throw cause;
     if (reads && budget.hasTimedOut) reads.isVolatile = true;
     const msg = `${cause.message} (profile ${name})`;
-    if (profile.settings.refuse === undefined) throw new RenderError(msg, name, cause);
+    if (profile.settings.refuse === undefined) throw new RenderError(msg, profile.settings, cause);
     // A mistake in the reason must not let the node renew its credentials.
     const text = JSON.stringify({ refuse: true, msg: `the reason cannot be rendered: ${msg}` });
     return { reply: { ...parseReply(text), ...source }, text };

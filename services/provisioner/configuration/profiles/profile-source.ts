@@ -12,7 +12,7 @@ import type { ProfileOrigin, PublicationStatus } from './profile-origin.js';
 import type { ProfileSet } from './profile-set.js';
 import type { MissingSecret } from './secret-values.js';
 import { comparableDigests } from './secrets/digests.js';
-import { SecretFiles, type SecretProblem } from './secrets/secret-files.js';
+import { type SecretProblem, SiteSecrets } from './secrets/site-secrets.js';
 import { type ProfileSize, sizesOf } from './sizes.js';
 import type { SiteFeatures } from './warnings.js';
 
@@ -43,7 +43,7 @@ export class ProfileSource extends FilePoller {
   readonly #origin: ProfileOrigin;
   /** The origin's set from which `#set` was made. */
   #loaded: LoadedProfiles;
-  #secrets: SecretFiles;
+  #secrets: SiteSecrets;
   #secretProblems: readonly SecretProblem[] = [];
   #set: ProfileSet;
   #loadedAt: number;
@@ -69,7 +69,7 @@ export class ProfileSource extends FilePoller {
   private constructor(
     origin: ProfileOrigin,
     loaded: LoadedProfiles,
-    secrets: SecretFiles,
+    secrets: SiteSecrets,
     options: ProfileSourceOptions,
   ) {
     super(options.clock, pollIntervalMs);
@@ -108,9 +108,9 @@ export class ProfileSource extends FilePoller {
     return this.#secretProblems;
   }
 
-  /** Returns the {@link comparableDigests} of the current secrets. */
+  /** Returns the {@link comparableDigests} of the secrets in files. */
   secretDigests(): Record<string, string> {
-    return this.#key === undefined ? {} : comparableDigests(this.#set.secrets, this.#key);
+    return this.#key === undefined ? {} : comparableDigests(this.#secrets.fromFiles, this.#key);
   }
 
   /** Adds the secrets to this and all later revisions. Call it once, before the set is used. @throws the error of `digestKey` */
@@ -125,7 +125,10 @@ export class ProfileSource extends FilePoller {
     candidate: LoadedProfiles,
   ): Promise<{ readonly set: ProfileSet; readonly problems: SecretProblem[] }> {
     const key = await this.#keyFor(candidate);
-    const secrets = await secretsOf(candidate, this.#secrets);
+    const secrets = await secretsOf(
+      { ...candidate, storedSecrets: this.#loaded.storedSecrets },
+      this.#secrets,
+    );
     return { set: secrets.addTo(candidate.set, key), problems: secrets.problems };
   }
 
@@ -176,6 +179,7 @@ export class ProfileSource extends FilePoller {
     this.#key = await this.#keyFor(loaded).catch((error: unknown) => this.#key ?? Promise.reject(error));
     if (isReloaded) this.#secrets = await secretsOf(loaded, this.#secrets);
     const previous = this.#set.revision;
+    const warnings = loaded.set === this.#loaded.set ? [] : loaded.warnings;
     this.#loaded = loaded;
     this.#set = this.#secrets.addTo(loaded.set, this.#key);
     this.#reportSecrets();
@@ -188,7 +192,7 @@ export class ProfileSource extends FilePoller {
       { event: 'profiles_reloaded', revision },
       `the ${changed} have changed; revision ${shortRevision(revision)} is in use`,
     );
-    this.#warn(isReloaded ? loaded.warnings : []);
+    this.#warn(warnings);
     this.#listener?.();
   }
 
@@ -229,6 +233,6 @@ export class ProfileSource extends FilePoller {
   }
 }
 
-function secretsOf({ set, secretsDirectory }: LoadedProfiles, previous?: SecretFiles): Promise<SecretFiles> {
-  return SecretFiles.read(secretsDirectory, set.secrets.keys(), previous);
+function secretsOf(loaded: LoadedProfiles, previous?: SiteSecrets): Promise<SiteSecrets> {
+  return SiteSecrets.read(loaded.secretsDirectory, loaded.set.secrets.keys(), previous, loaded.storedSecrets);
 }

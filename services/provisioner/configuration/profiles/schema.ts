@@ -4,6 +4,7 @@
 import { z } from 'zod';
 import { suggestion } from '../../../../shared/config/nearest.js';
 import { namePatternProblem } from '../../../../shared/model/name-pattern.js';
+import { secretNamePattern } from '../../../../shared/model/secret-name.js';
 import { joinRuleNamePattern, joinRuleNameRule } from '../../../../shared/trust/join.js';
 import type { ClaimConditions } from '../../model/claim-conditions.js';
 import { columnTypes } from './column-types.js';
@@ -120,7 +121,7 @@ const certificate = map({
 
 const secretName = z
   .string()
-  .regex(/^\w[\w.-]{0,252}$/, 'expected a file name of letters, digits, "_", "." and "-"');
+  .regex(secretNamePattern, 'expected a file name of letters, digits, "_", "." and "-"');
 
 const service = map({
   paths: oneOrMore(z.string()).describe("The directories that hold the service's files."),
@@ -137,9 +138,7 @@ const archive = map({ url: filled, sha256: filled }).optional().describe("The ag
 /** The keys that a part can have too. */
 const partFields = {
   vars: z.record(z.string(), z.unknown()).optional().describe('Values for templates, as vars.NAME.'),
-  secrets: oneOrMore(secretName)
-    .optional()
-    .describe('The files in secrets_dir that templates may use, as secrets.NAME.'),
+  secrets: oneOrMore(secretName).optional().describe('The secrets that templates may use, as secrets.NAME.'),
   files: z
     .array(
       map({ ...attributes, ...contentFields, encoding: z.enum(['text', 'base64']).optional() }).check(

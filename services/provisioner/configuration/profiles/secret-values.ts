@@ -1,20 +1,22 @@
 // Defines the values that a listed secret can have, and validates the content of a secret's file.
 
 import { parseIdentity } from '../../../../shared/model/identity.js';
+import { count } from '../../../../shared/text.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { ProfileError } from '../../model/profile.js';
 
-/** A secret whose file is missing or unusable. */
+/** A secret that is missing or unusable. */
 export interface MissingSecret {
-  /** Starts with the file, and never quotes its content. */
+  /** Names the file or the stored value, and never quotes its content. */
   readonly problem: string;
 }
 
 export type SecretValue = Secret | MissingSecret;
 
-/** The content of a directory that has one secret for each node. */
+/** A secret that has a value for each node. */
 export interface NodeSecrets {
-  readonly directory: string;
+  /** The directory with the nodes' files. Absent if the values are in the store. */
+  readonly directory?: string;
   readonly byIdentity: ReadonlyMap<string, SecretValue>;
 }
 
@@ -32,7 +34,7 @@ const unusable: readonly (readonly [RegExp, string])[] = [
   [/[^\P{Cc}\t\n]/u, 'contains a control character; store a binary secret in base64'],
   [
     /ENC\[AES256_GCM,|^\$ANSIBLE_VAULT;|^-----BEGIN AGE ENCRYPTED FILE/,
-    'is still encrypted; decrypt it into secrets_dir',
+    'is still encrypted; decrypt it first',
   ],
   [/^<no value>$/, 'has the placeholder that Vault Agent writes for a missing field; correct its template'],
 ];
@@ -60,7 +62,7 @@ export function secretWarning(name: string, secret: Secret): string | undefined 
 }
 
 /** Returns true if a node can have a file of this name. Identities are in lower case, and never start with a dot. */
-function isNodeFile(name: string): boolean {
+export function isNodeFile(name: string): boolean {
   return parseIdentity(name) === name && !copySuffix.test(name);
 }
 
@@ -84,9 +86,21 @@ export function problemOf(secret: ListedSecret): string | undefined {
   return secret !== undefined && 'problem' in secret ? secret.problem : undefined;
 }
 
+/** Returns the secret's problem, or that of the first unusable value for a node, with the number of further ones. */
+export function firstProblemOf(secret: ListedSecret): string | undefined {
+  if (!isPerNode(secret)) return problemOf(secret);
+  const [first, ...others] = [...secret.byIdentity.values()].flatMap((each) => problemOf(each) ?? []);
+  if (others.length === 0) return first;
+  const noun = secret.directory === undefined ? 'other value' : 'other file';
+  return `${first} (${count(others.length, noun)} cannot be used either)`;
+}
+
 /** Returns the value that one node gets. The identity is only a key, and never becomes part of a path that is opened. */
 export function valueFor(secret: ListedSecret, identity: string): SecretValue | undefined {
   if (!isPerNode(secret)) return secret;
+  const value = secret.byIdentity.get(identity);
+  if (value !== undefined) return value;
+  if (secret.directory === undefined) return { problem: `no value is stored for ${identity}` };
   const why = isNodeFile(identity) ? 'does not exist' : 'is ignored, because it is named like a backup copy';
-  return secret.byIdentity.get(identity) ?? { problem: `${secret.directory}/${identity} ${why}` };
+  return { problem: `${secret.directory}/${identity} ${why}` };
 }

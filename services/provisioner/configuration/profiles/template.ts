@@ -37,6 +37,8 @@ export interface SharedValues {
   readonly claims?: unknown;
   /** A secret without a value is masked. */
   readonly secrets: ReadonlyMap<string, SecretValue | undefined>;
+  /** Receives the name of each secret that the template evaluates. */
+  readonly usedSecrets?: Set<string> | undefined;
   /** Receives the lookups in `rows` on which the result depends, also if the template fails. */
   readonly lookups?: Set<string> | undefined;
 }
@@ -104,7 +106,7 @@ export class Template {
   #evaluate(
     parsed: ParsedTemplate,
     variables: Variables,
-    { table, vars, claims, secrets, lookups }: SharedValues,
+    { table, vars, claims, secrets, usedSecrets, lookups }: SharedValues,
     budget: RenderBudget,
   ): string {
     const { identity, extensions, tpm, labels, data } = variables;
@@ -122,7 +124,7 @@ export class Template {
       vars: vars && cached(vars, use, () => trusted(vars, use)),
       rows: rows?.list,
       // A template that reaches for the secrets in a way that the parser misses has no protection, so it gets none.
-      secrets: this.reads('secrets') ? reveal(secrets, use) : undefined,
+      secrets: this.reads('secrets') ? reveal(secrets, use, usedSecrets) : undefined,
     };
     try {
       return renderTemplate(parsed, scope, use, budget);
@@ -161,10 +163,11 @@ function hintFor(message: string, { identity, data }: Variables, globals: readon
 }
 
 /** A missing secret fails only if the template uses it, because a profile can list secrets that only some of its nodes need. */
-function reveal(secrets: SharedValues['secrets'], use: Use): object {
+function reveal(secrets: SharedValues['secrets'], use: Use, used: Set<string> | undefined): object {
   const revealed = {};
   for (const [name, value] of secrets) {
     const get = () => {
+      used?.add(name);
       if (value === undefined) return new MaskedSecret(name);
       if (value instanceof Secret) return trusted(value.reveal(), use);
       throw new ProfileError(`the secret ${name} is missing: ${value.problem}`, { reason: 'SECRET_MISSING' });

@@ -58,6 +58,8 @@ const levels: Readonly<Record<EventType, Level>> = {
   OPERATOR_REVOKED: 'info',
   PROFILES_PUBLISHED: 'info',
   CHANGE_UNDONE: 'info',
+  SECRET_SET: 'info',
+  SECRET_DELETED: 'info',
   TOKEN_ISSUED: 'info',
   TOKEN_REVOKED: 'info',
   HOOK_OUTPUT_REQUEST: 'info',
@@ -117,6 +119,10 @@ function messageOf(event: LoggedEvent): string {
       return `revision ${shortRevision(event.revision)} of the profiles was published`;
     case 'CHANGE_UNDONE':
       return `change ${shortChange(event.change)} was undone${event.automatic ? ' automatically' : ''}`;
+    case 'SECRET_SET':
+      return `the secret ${event.name} was set`;
+    case 'SECRET_DELETED':
+      return `the secret ${event.name} was deleted`;
     case 'TOKEN_ISSUED':
       return 'a provisioning token was issued';
     case 'TOKEN_REVOKED':

@@ -11,7 +11,16 @@ function site(withinMs = 2 * dayMs) {
   const bindings: Partial<Binding>[] = [];
   const publications: { at: number; sequence: number }[] = [];
   const revisions = { history: async () => ({ publications }) };
-  const options = { withinMs, store: new MemoryKeyedStore(), bindings: () => bindings, revisions, clock };
+  const values: { at: number }[] = [];
+  const secrets = { read: async () => ({ values }) };
+  const options = {
+    withinMs,
+    secrets,
+    store: new MemoryKeyedStore(),
+    bindings: () => bindings,
+    revisions,
+    clock,
+  };
   // A new probe shows that the result comes from the store, as on another member or after a restart.
   const isOverdueAfter = async (days: number) => {
     await clock.advance(days * dayMs);
@@ -19,7 +28,7 @@ function site(withinMs = 2 * dayMs) {
     await probe.poll();
     return probe.whyOverdue !== undefined;
   };
-  return { clock, bindings, publications, probe: new BackupProbe(options), isOverdueAfter };
+  return { clock, bindings, publications, values, probe: new BackupProbe(options), isOverdueAfter };
 }
 
 test('a site without changes needs no backup', async () => {
@@ -36,6 +45,14 @@ test('counts from the first change that the last backup lacks', async () => {
   expect(await isOverdueAfter(30)).toBe(false);
   publications.push({ at: clock.now(), sequence: 1 });
   expect([await isOverdueAfter(1), await isOverdueAfter(1.1)]).toEqual([false, true]);
+});
+
+test('a stored secret needs a backup, because no command returns it', async () => {
+  const { clock, values, probe, isOverdueAfter } = site();
+  values.push({ at: clock.now() });
+  expect(await isOverdueAfter(3)).toBe(true);
+  await probe.record(0);
+  expect(await isOverdueAfter(3)).toBe(false);
 });
 
 test('a backup does not cover a change made while it ran, or replace the record of a later one', async () => {

@@ -1,4 +1,4 @@
-// Records the time of the last backup, and detects bindings and revisions that have lacked one for too long.
+// Records the time of the last backup, and detects bindings, revisions and secrets that have lacked one for too long.
 
 import { z } from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
@@ -15,6 +15,7 @@ export interface BackupProbeOptions {
   readonly revisions: {
     history(): Promise<{ readonly publications: readonly { at: number; sequence: number }[] }>;
   };
+  readonly secrets?: { read(): Promise<{ readonly values: readonly { at: number }[] }> } | undefined;
   readonly clock: Clock;
 }
 
@@ -46,7 +47,7 @@ export class BackupProbe {
 
   /** @throws the store's error */
   async poll(): Promise<void> {
-    const { withinMs, bindings, revisions, clock } = this.#options;
+    const { withinMs, bindings, revisions, secrets, clock } = this.#options;
     if (withinMs === 0) return;
     const { publications } = await revisions.history();
     const last = await this.#read();
@@ -60,6 +61,7 @@ export class BackupProbe {
       oldest !== undefined && oldest.sequence > 1 && oldest.at > last.at && last.at < dueBefore;
     if (mayHaveDropped || publications.some(({ at }) => isOverdue(at)))
       changes.push('profiles were published');
+    if ((await secrets?.read())?.values.some(({ at }) => isOverdue(at))) changes.push('secrets were stored');
     const message = `${changes.join(' and ')} more than ${formatDuration(withinMs)} ago, and no backup has been taken since`;
     this.whyOverdue = changes.length === 0 ? undefined : message;
   }

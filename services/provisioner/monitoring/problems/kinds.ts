@@ -20,7 +20,7 @@ export const problemKinds = {
   PROFILES_INVALID: ['WARNING', 'Correct the files, and check them with `slipway profiles check`.'],
   SECRET_MISSING: [
     'WARNING',
-    'Provide a file that the provisioner can read. No restart is needed. `slipway plan` lists the configured nodes that need it.',
+    'If the site publishes its profiles, run `slipway secret set`. Otherwise, provide a file that the provisioner can read. No restart is needed. `slipway plan` lists the configured nodes that need it.',
   ],
   NO_REVISION: ['CRITICAL', 'Publish the profiles with `slipway apply`.'],
   HELPER_FAILING: [

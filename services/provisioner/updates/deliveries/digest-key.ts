@@ -23,6 +23,12 @@ export function readDigestKeyFile(path: string): Secret {
   }
 }
 
+/** Deletes the store's key, which a site with `digest_key_file` no longer uses. @throws the store's error */
+export async function deleteStoredDigestKey(store: KeyedStore): Promise<void> {
+  const entry = await store.get(space, name);
+  if (entry !== undefined) await store.delete(space, name, entry.version);
+}
+
 /** Returns the store's key, and creates it if it is missing or invalid. @throws the store's error */
 export async function storedDigestKey(store: KeyedStore): Promise<Secret> {
   for (;;) {

@@ -236,7 +236,8 @@ export class Evaluator {
     const changes = verdict.result === 'UNKNOWN' ? undefined : verdict;
     const fingerprint = fingerprintOf(reply, next.digests, changes, kindsWithOtherCa(match, authorities));
     const hidden = incomparable ? { hiddenFailure: actionFailure(reply) } : {};
-    return { ...verdict, profile, ...move, ...hidden, fingerprint, digests: next.digests };
+    const secrets = reply.secretNames;
+    return { ...verdict, profile, secrets, ...move, ...hidden, fingerprint, digests: next.digests };
   }
 
   /** Returns the failure with which an update would end, or else the changes that it would make. */
@@ -321,8 +322,8 @@ function tpmInput(policy: TpmPolicy | undefined, binding: Binding | undefined): 
 }
 
 function profileFailure(error: ProfileError): Verdict {
-  const profile = error instanceof RenderError ? error.profile : undefined;
-  const failure: Verdict = { result: 'FAILED', reason: error.reason, message: error.message, profile };
+  const source = error instanceof RenderError ? { profile: error.profile, secrets: error.secrets } : {};
+  const failure: Verdict = { result: 'FAILED', reason: error.reason, message: error.message, ...source };
   if (error.reason === 'SECRET_MISSING') return { ...failure, fingerprint: withoutSecret };
   return failure;
 }

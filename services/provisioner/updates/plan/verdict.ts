@@ -47,6 +47,8 @@ export type Verdict = Partial<PathChanges> & {
   readonly profile?: string | undefined;
   readonly fingerprint?: Fingerprint;
   readonly effects?: Effects;
+  /** The secrets that the node's templates use. If they cannot be rendered: all that its profile lists. */
+  readonly secrets?: readonly string[] | undefined;
   readonly refusedPaths?: string[];
   readonly previousProfile?: string | undefined;
   /** For a node that cannot be compared: the reason with which its update would fail all the same. */

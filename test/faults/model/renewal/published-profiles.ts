@@ -9,6 +9,7 @@ import {
   ProfileSource,
   type ProfileSourceOptions,
 } from '../../../../services/provisioner/configuration/profiles/profile-source.js';
+import { StoredSecrets } from '../../../../services/provisioner/configuration/profiles/secrets/stored-secrets.js';
 import type { KeyedStore } from '../../../../services/provisioner/store/keyed-store.js';
 import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import type { Simulation } from '../../simulation/simulation.js';
@@ -25,9 +26,11 @@ export class PublishedProfiles<Content> {
       history: () => new RevisionStore(published.#keyed).history(),
       read: (publication) => new RevisionStore(published.#keyed).read(publication),
     };
+    const none = new StoredSecrets('', []);
     const origin = new PublishedOrigin({
       ...options,
       store,
+      secrets: { version: async () => none.version, read: async () => none },
       secretsDirectory,
       logId: () => published.#logId,
     });

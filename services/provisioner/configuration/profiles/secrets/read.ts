@@ -1,6 +1,6 @@
-// Reads a secret once, for the commands that check or back up the profiles.
+// Reads secrets_dir once, for the commands that check the profiles, back them up or store a secret.
 
-import { readdir } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../../../../shared/errors.js';
 import { parseIdentity } from '../../../../../shared/model/identity.js';
@@ -8,6 +8,7 @@ import type { Secret } from '../../../../../shared/trust/secret.js';
 import { ProfileError } from '../../../model/profile.js';
 import { DirectoryError, type ProfileFiles } from '../files.js';
 import {
+  isNodeFile,
   maxConcurrentReads,
   type NodeSecrets,
   nodeFilesAmong,
@@ -46,6 +47,15 @@ export async function readSecret(
 /** Returns false if the directory is missing, unreadable, or has only hidden files such as .gitignore. */
 export async function hasSecretFiles(directory: string): Promise<boolean> {
   return (await readdir(directory).catch(() => [])).some((name) => !name.startsWith('.'));
+}
+
+/** Returns true if the directory has a file of this name, usable or not, or a directory with any node's file. */
+export async function hasSecretFile(directory: string | undefined, name: string): Promise<boolean> {
+  if (directory === undefined) return false;
+  const path = join(directory, name);
+  const stats = await stat(path).catch(() => undefined);
+  if (!stats?.isDirectory()) return stats !== undefined;
+  return (await readdir(path).catch(() => [])).some(isNodeFile);
 }
 
 async function readValue(files: ProfileFiles, name: string, warn: Warn): Promise<Secret> {

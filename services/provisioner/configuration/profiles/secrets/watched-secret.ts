@@ -11,6 +11,7 @@ export class WatchedSecret {
   #watched: WatchedFile | WatchedDirectory;
   /** If the directory is missing, "cp FILE NAME" creates a file, which would give one node's secret to all. */
   #wasPerNode = false;
+  #exists = false;
 
   constructor(path: string) {
     this.path = path;
@@ -25,6 +26,11 @@ export class WatchedSecret {
     };
   }
 
+  /** Like `hasSecretFile`, as of the last poll. */
+  get exists(): boolean {
+    return this.#exists;
+  }
+
   /** Returns true if a change is not in use yet. */
   hasChanged(): Promise<boolean> {
     return this.#watched.hasChanged();
@@ -37,12 +43,15 @@ export class WatchedSecret {
 
   /** Like {@link WatchedFile.poll}. */
   async poll(isImmediate = false): Promise<boolean> {
-    const isDirectory = (await stat(this.path).catch(() => undefined))?.isDirectory() ?? false;
+    const stats = await stat(this.path).catch(() => undefined);
+    const isDirectory = stats?.isDirectory() ?? false;
     const isReplaced = isDirectory !== this.#watched instanceof WatchedDirectory;
     if (isReplaced)
       this.#watched = isDirectory ? new WatchedDirectory(this.path) : new WatchedFile(this.path);
     const hasChanged = await this.#watched.poll(isImmediate);
     this.#wasPerNode ||= isPerNode(this.#watched.value);
-    return isReplaced || hasChanged;
+    const existed = this.#exists;
+    this.#exists = isDirectory ? isPerNode(this.#watched.value) : stats !== undefined;
+    return isReplaced || hasChanged || existed !== this.#exists;
   }
 }

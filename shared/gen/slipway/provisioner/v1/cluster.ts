@@ -96,6 +96,11 @@ export interface SurveyNodesResponse {
 export interface GetSettingsRequest {
   /** The receiving member's token, which other members read from the database. */
   peerToken: string;
+  /**
+   * If set, the response has the entry "secret_file", which is "true" if the member's secrets_dir has this secret, and
+   * otherwise "false".
+   */
+  secretName?: string | undefined;
 }
 
 /** The response to GetSettings. */
@@ -560,13 +565,16 @@ export const SurveyNodesResponse: MessageFns<SurveyNodesResponse> = {
 };
 
 function createBaseGetSettingsRequest(): GetSettingsRequest {
-  return { peerToken: "" };
+  return { peerToken: "", secretName: undefined };
 }
 
 export const GetSettingsRequest: MessageFns<GetSettingsRequest> = {
   encode(message: GetSettingsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.peerToken !== undefined && message.peerToken !== "") {
       writer.uint32(10).string(message.peerToken);
+    }
+    if (message.secretName !== undefined) {
+      writer.uint32(18).string(message.secretName);
     }
     return writer;
   },
@@ -592,6 +600,14 @@ export const GetSettingsRequest: MessageFns<GetSettingsRequest> = {
             message.peerToken = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.secretName = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -610,6 +626,7 @@ export const GetSettingsRequest: MessageFns<GetSettingsRequest> = {
   fromPartial(object: DeepPartial<GetSettingsRequest>): GetSettingsRequest {
     const message = createBaseGetSettingsRequest();
     message.peerToken = object.peerToken ?? "";
+    message.secretName = object.secretName ?? undefined;
     return message;
   },
 };

@@ -146,6 +146,10 @@ export const EventType = {
   NODE_CHANGED: 38,
   /** CHANGE_UNDONE - An admin or the provisioner went back to an earlier revision to undo a change. It follows PROFILES_PUBLISHED. */
   CHANGE_UNDONE: 39,
+  /** SECRET_SET - An admin stored the value of a secret. */
+  SECRET_SET: 40,
+  /** SECRET_DELETED - An admin deleted a stored secret, or one node's value of it. */
+  SECRET_DELETED: 41,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -192,6 +196,8 @@ export namespace EventType {
   export type ADDRESS_CHANGED = typeof EventType.ADDRESS_CHANGED;
   export type NODE_CHANGED = typeof EventType.NODE_CHANGED;
   export type CHANGE_UNDONE = typeof EventType.CHANGE_UNDONE;
+  export type SECRET_SET = typeof EventType.SECRET_SET;
+  export type SECRET_DELETED = typeof EventType.SECRET_DELETED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -636,6 +642,12 @@ export interface Event {
     | //
     /** Set if the type is CHANGE_UNDONE. */
     { $case: "changeUndone"; value: ChangeUndone }
+    | //
+    /** Set if the type is SECRET_SET. */
+    { $case: "secretSet"; value: SecretChange }
+    | //
+    /** Set if the type is SECRET_DELETED. */
+    { $case: "secretDeleted"; value: SecretChange }
     | undefined;
 }
 
@@ -1147,6 +1159,16 @@ export interface ChangeUndone {
   revision: string;
   /** True if the provisioner started the undo, because the change had `undo_on_failure`. */
   automatic: boolean;
+}
+
+/** An admin stored or deleted a secret. It has nothing that is derived from the value. */
+export interface SecretChange {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The secret's name. */
+  name: string;
+  /** The node whose own value changed. Empty if the change affects the whole secret. */
+  node: string;
 }
 
 /** The provisioner signed a limited provisioning token for an admin. */
@@ -2238,6 +2260,12 @@ export const Event: MessageFns<Event> = {
       case "changeUndone":
         ChangeUndone.encode(message.details.value, writer.uint32(434).fork()).join();
         break;
+      case "secretSet":
+        SecretChange.encode(message.details.value, writer.uint32(442).fork()).join();
+        break;
+      case "secretDeleted":
+        SecretChange.encode(message.details.value, writer.uint32(450).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2642,6 +2670,22 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "changeUndone", value: ChangeUndone.decode(reader, reader.uint32()) };
             continue;
           }
+          case 55: {
+            if (tag !== 442) {
+              break;
+            }
+
+            message.details = { $case: "secretSet", value: SecretChange.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 56: {
+            if (tag !== 450) {
+              break;
+            }
+
+            message.details = { $case: "secretDeleted", value: SecretChange.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2905,6 +2949,18 @@ export const Event: MessageFns<Event> = {
       case "changeUndone": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "changeUndone", value: ChangeUndone.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "secretSet": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "secretSet", value: SecretChange.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "secretDeleted": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "secretDeleted", value: SecretChange.fromPartial(object.details.value) };
         }
         break;
       }
@@ -6182,6 +6238,85 @@ export const ChangeUndone: MessageFns<ChangeUndone> = {
     message.undo = object.undo ?? "";
     message.revision = object.revision ?? "";
     message.automatic = object.automatic ?? false;
+    return message;
+  },
+};
+
+function createBaseSecretChange(): SecretChange {
+  return { by: "", name: "", node: "" };
+}
+
+export const SecretChange: MessageFns<SecretChange> = {
+  encode(message: SecretChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.by !== undefined && message.by !== "") {
+      writer.uint32(10).string(message.by);
+    }
+    if (message.name !== undefined && message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.node !== undefined && message.node !== "") {
+      writer.uint32(26).string(message.node);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SecretChange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecretChange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SecretChange>): SecretChange {
+    return SecretChange.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SecretChange>): SecretChange {
+    const message = createBaseSecretChange();
+    message.by = object.by ?? "";
+    message.name = object.name ?? "";
+    message.node = object.node ?? "";
     return message;
   },
 };

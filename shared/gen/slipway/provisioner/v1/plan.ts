@@ -133,6 +133,8 @@ export interface NodePlan {
   unfrozen: boolean;
   /** Some other nodes or new machines on which the profile's content has failed. Empty if a candidate changes that content. */
   failedOn: string[];
+  /** The names of the secrets that the node's templates use. If they cannot be rendered: all that its profile lists. */
+  secrets: string[];
 }
 
 /**
@@ -263,6 +265,7 @@ function createBaseNodePlan(): NodePlan {
     earlierPaths: [],
     unfrozen: false,
     failedOn: [],
+    secrets: [],
   };
 }
 
@@ -336,6 +339,9 @@ export const NodePlan: MessageFns<NodePlan> = {
     }
     for (const v of message.failedOn ?? []) {
       writer.uint32(186).string(v!);
+    }
+    for (const v of message.secrets ?? []) {
+      writer.uint32(194).string(v!);
     }
     return writer;
   },
@@ -537,6 +543,14 @@ export const NodePlan: MessageFns<NodePlan> = {
             message.failedOn.push(reader.string());
             continue;
           }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.secrets.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -581,6 +595,7 @@ export const NodePlan: MessageFns<NodePlan> = {
     message.earlierPaths = object.earlierPaths?.map((e) => e) || [];
     message.unfrozen = object.unfrozen ?? false;
     message.failedOn = object.failedOn?.map((e) => e) || [];
+    message.secrets = object.secrets?.map((e) => e) || [];
     return message;
   },
 };

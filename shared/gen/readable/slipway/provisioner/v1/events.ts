@@ -126,6 +126,10 @@ export const EventType = {
   NODE_CHANGED: "NODE_CHANGED",
   /** CHANGE_UNDONE - An admin or the provisioner went back to an earlier revision to undo a change. It follows PROFILES_PUBLISHED. */
   CHANGE_UNDONE: "CHANGE_UNDONE",
+  /** SECRET_SET - An admin stored the value of a secret. */
+  SECRET_SET: "SECRET_SET",
+  /** SECRET_DELETED - An admin deleted a stored secret, or one node's value of it. */
+  SECRET_DELETED: "SECRET_DELETED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -172,6 +176,8 @@ export namespace EventType {
   export type ADDRESS_CHANGED = typeof EventType.ADDRESS_CHANGED;
   export type NODE_CHANGED = typeof EventType.NODE_CHANGED;
   export type CHANGE_UNDONE = typeof EventType.CHANGE_UNDONE;
+  export type SECRET_SET = typeof EventType.SECRET_SET;
+  export type SECRET_DELETED = typeof EventType.SECRET_DELETED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -648,7 +654,15 @@ export interface Event {
     | NodeChanged
     | undefined;
   /** Set if the type is CHANGE_UNDONE. */
-  changeUndone?: ChangeUndone | undefined;
+  changeUndone?:
+    | ChangeUndone
+    | undefined;
+  /** Set if the type is SECRET_SET. */
+  secretSet?:
+    | SecretChange
+    | undefined;
+  /** Set if the type is SECRET_DELETED. */
+  secretDeleted?: SecretChange | undefined;
 }
 
 /** The part of a node's record that an inventory needs. The fields have the meaning that they have in NodeRecord. */
@@ -1159,6 +1173,16 @@ export interface ChangeUndone {
   revision: string;
   /** True if the provisioner started the undo, because the change had `undo_on_failure`. */
   automatic: boolean;
+}
+
+/** An admin stored or deleted a secret. It has nothing that is derived from the value. */
+export interface SecretChange {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The secret's name. */
+  name: string;
+  /** The node whose own value changed. Empty if the change affects the whole secret. */
+  node: string;
 }
 
 /** The provisioner signed a limited provisioning token for an admin. */

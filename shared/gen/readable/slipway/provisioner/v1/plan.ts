@@ -116,6 +116,8 @@ export interface NodePlan {
   unfrozen: boolean;
   /** Some other nodes or new machines on which the profile's content has failed. Empty if a candidate changes that content. */
   failedOn: string[];
+  /** The names of the secrets that the node's templates use. If they cannot be rendered: all that its profile lists. */
+  secrets: string[];
 }
 
 /**

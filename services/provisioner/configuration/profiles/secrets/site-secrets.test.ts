@@ -12,7 +12,7 @@ import { ProfileFiles, readBounded } from '../files.js';
 import { loadProfiles } from '../load.js';
 import { ProfileHelper } from '../profile-helper.js';
 import { ProfileSource } from '../profile-source.js';
-import { SecretFiles } from './secret-files.js';
+import { SiteSecrets } from './site-secrets.js';
 import { filesPerPoll } from './watched-directory.js';
 
 const features = { jwt: true, ed25519: true, upgrades: true, nodeCa: true, sshCa: true };
@@ -122,7 +122,7 @@ test('has the revision that release 0.4.0 computes', async () => {
 });
 
 test('counts every secret as missing if there is no directory', async () => {
-  expect((await SecretFiles.read(undefined, ['a'])).problems).toEqual([
+  expect((await SiteSecrets.read(undefined, ['a'])).problems).toEqual([
     { name: 'a', message: expect.any(String) },
   ]);
 });

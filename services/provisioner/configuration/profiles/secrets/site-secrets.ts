@@ -1,58 +1,68 @@
-// Reads and polls the secrets that a profile set lists. It does not depend on where the set comes from.
+// Provides the secrets that a profile set lists, from the store or from files that it polls.
 
 import { join } from 'node:path';
-import { count } from '../../../../../shared/text.js';
 import { Secret } from '../../../../../shared/trust/secret.js';
 import type { ProfileSet } from '../profile-set.js';
-import { isPerNode, type ListedSecret, problemOf, secretWarning } from '../secret-values.js';
+import { firstProblemOf, isPerNode, type ListedSecret, problemOf, secretWarning } from '../secret-values.js';
 import { withKeyedRevision } from './digests.js';
+import type { StoredSecrets } from './stored-secrets.js';
 import { WatchedSecret } from './watched-secret.js';
 
 export interface SecretProblem {
   /** The name under which the profiles list the secret. */
   readonly name: string;
-  /** Starts with the file, and never quotes its content. */
+  /** Never quotes the content. */
   readonly message: string;
 }
 
 const withoutDirectory = { problem: 'provisioner.yaml has no secrets_dir' };
 
 /** No method rejects because of a file. */
-export class SecretFiles {
+export class SiteSecrets {
   /** A secret is undefined if there is no directory. */
   readonly #secrets: ReadonlyMap<string, WatchedSecret | undefined>;
+  readonly #stored: StoredSecrets | undefined;
 
   /**
    * Reads the secrets once.
    *
-   * @param directory an absolute path. Without one, every secret is missing.
+   * @param directory an absolute path. Without one, every secret that is not stored is missing.
    * @param previous lends the secrets that it has already read, and is not changed
+   * @param stored set if the site publishes its profiles
    */
   static async read(
     directory: string | undefined,
     names: Iterable<string>,
-    previous?: SecretFiles,
-  ): Promise<SecretFiles> {
+    previous?: SiteSecrets,
+    stored?: StoredSecrets,
+  ): Promise<SiteSecrets> {
     const secrets = new Map<string, WatchedSecret | undefined>();
     for (const name of names) {
       const known = previous === undefined ? undefined : previous.#secrets.get(name);
       secrets.set(name, directory === undefined ? undefined : await open(join(directory, name), known));
     }
-    return new SecretFiles(secrets);
+    return new SiteSecrets(secrets, stored);
   }
 
-  private constructor(secrets: ReadonlyMap<string, WatchedSecret | undefined>) {
+  private constructor(
+    secrets: ReadonlyMap<string, WatchedSecret | undefined>,
+    stored: StoredSecrets | undefined,
+  ) {
     this.#secrets = secrets;
+    this.#stored = stored;
   }
 
   /** Has at most one for each secret. A node that has no file of its own is not a problem of the site. */
   get problems(): SecretProblem[] {
     return [...this.#values()].flatMap(([name, value]) => {
-      const all = isPerNode(value) ? [...value.byIdentity.values()] : [value];
-      const [first, ...others] = all.flatMap((each) => problemOf(each) ?? []);
-      const more = others.length > 0 ? ` (${count(others.length, 'other file')} cannot be used either)` : '';
-      return first === undefined ? [] : { name, message: first + more };
+      const message = firstProblemOf(value);
+      return message === undefined ? [] : { name, message };
     });
+  }
+
+  /** The secrets that can differ between members, because they are not in the store. */
+  get fromFiles(): ProfileSet['secrets'] {
+    return new Map([...this.#values()].filter(([name]) => this.#stored?.secret(name) === undefined));
   }
 
   /** Returns one usable file of each secret. From a directory, it prefers one that deserves a warning. */
@@ -96,7 +106,8 @@ export class SecretFiles {
   async changedFor(identity: string, set: ProfileSet): Promise<string[]> {
     const names: string[] = [];
     for (const [name, listed] of set.secrets) {
-      const value = isPerNode(listed) ? listed.byIdentity.get(identity) : undefined;
+      const isDirectory = isPerNode(listed) && listed.directory !== undefined;
+      const value = isDirectory ? listed.byIdentity.get(identity) : undefined;
       if (value instanceof Secret && !(await this.#secrets.get(name)?.isCurrent(identity, value)))
         names.push(name);
     }
@@ -104,7 +115,18 @@ export class SecretFiles {
   }
 
   #values(): Map<string, ListedSecret> {
-    return new Map([...this.#secrets].map(([name, secret]) => [name, secret?.value ?? withoutDirectory]));
+    return new Map([...this.#secrets].map(([name, secret]) => [name, this.#valueOf(name, secret)]));
+  }
+
+  #valueOf(name: string, file: WatchedSecret | undefined): ListedSecret {
+    const stored = this.#stored?.secret(name);
+    if (stored !== undefined && file?.exists)
+      return { problem: `${file.path} exists, but the secret is also stored; remove one of the two` };
+    if (stored !== undefined) return stored;
+    const value = file?.value ?? withoutDirectory;
+    const problem = problemOf(value);
+    if (problem === undefined || file?.exists || this.#stored === undefined) return value;
+    return { problem: `${problem}, and "slipway secret set" has not stored it` };
   }
 }
 

@@ -1,0 +1,71 @@
+// The decrypted secrets of the store at one moment.
+
+import type { ListedSecret, SecretValue } from '../secret-values.js';
+
+export interface SecretAddress {
+  readonly name: string;
+  /** Undefined for a value that all nodes share. */
+  readonly node?: string | undefined;
+}
+
+export interface StoredValue extends SecretAddress {
+  readonly by: string;
+  /** Unix milliseconds. */
+  readonly at: number;
+  /** The version of its entry. */
+  readonly version: string;
+  readonly value: SecretValue;
+  /** The size of the encrypted value. */
+  readonly bytes: number;
+}
+
+/** Returns, for example, `db_password for db-1`. */
+export function labelOf({ name, node }: SecretAddress): string {
+  return node === undefined ? name : `${name} for ${node}`;
+}
+
+export class StoredSecrets {
+  readonly version: string;
+  readonly values: readonly StoredValue[];
+  /** By name, and then by node. */
+  readonly #index = new Map<string, Map<string | undefined, StoredValue>>();
+  /** The digests of a directory's worth of values are cached by the identity of this object. */
+  readonly #listed = new Map<string, ListedSecret>();
+
+  /** @param values in the order of their keys, so that all members compute the same digests */
+  constructor(version: string, values: readonly StoredValue[]) {
+    this.version = version;
+    this.values = values;
+    for (const value of values) {
+      const byNode = this.#index.get(value.name) ?? new Map();
+      this.#index.set(value.name, byNode.set(value.node, value));
+    }
+    for (const name of this.#index.keys()) this.#listed.set(name, combine(name, this.valuesOf(name)));
+  }
+
+  get names(): string[] {
+    return [...this.#index.keys()];
+  }
+
+  find({ name, node }: SecretAddress): StoredValue | undefined {
+    return this.#index.get(name)?.get(node);
+  }
+
+  valuesOf(name: string): StoredValue[] {
+    return [...(this.#index.get(name)?.values() ?? [])];
+  }
+
+  /** Returns the secret as templates use it, or undefined if it has no stored value. */
+  secret(name: string): ListedSecret {
+    return this.#listed.get(name);
+  }
+}
+
+function combine(name: string, values: readonly StoredValue[]): ListedSecret {
+  const shared = values.find(({ node }) => node === undefined);
+  if (shared === undefined)
+    return { byIdentity: new Map(values.map(({ node = '', value }) => [node, value])) };
+  if (values.length === 1) return shared.value;
+  // Two admins can cause this at the same moment. Falling back to the shared value could give it to the wrong nodes.
+  return { problem: `${name} is stored both for all nodes and for single nodes; delete one of the two` };
+}
