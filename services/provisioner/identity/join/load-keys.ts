@@ -53,10 +53,16 @@ function parseKeySet(text: string, origin: string): JWTVerifyGetKey {
     if (all.some((key) => 'd' in key || 'k' in key)) throw new Error('it has a private or symmetric key');
     const keys = all.filter((key) => ignoreErrors(() => createPublicKey({ key, format: 'jwk' })));
     if (keys.length === 0) throw new Error('it has no valid public key');
-    return createLocalJWKSet({ keys });
+    return createLocalJWKSet({ keys: keys.map(forVerifying) });
   } catch (cause) {
     throw new Error(`${origin} is not a usable JSON Web Key Set: ${messageOf(cause)}`, { cause });
   }
+}
+
+/** Some issuers list the operations of the key pair, but WebCrypto refuses to import a public key for "sign". */
+function forVerifying(key: Record<string, unknown>): Record<string, unknown> {
+  const canVerify = Array.isArray(key.key_ops) && key.key_ops.includes('verify');
+  return canVerify ? { ...key, key_ops: ['verify'] } : key;
 }
 
 async function discoverKeysUrl(issuer: string, ca: string | undefined): Promise<string> {
