@@ -1,12 +1,14 @@
 // Runs Helm and kubectl against a real API server, which starts no pods.
 
-import { readFileSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { projectRoot } from '../../../cli/files/project-root.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { type ApiServer, hasKubernetes, startApiServer } from '../../support/kubernetes/api-server.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { probeKinds, type Secret, type Workload } from './objects.js';
 import { applySecrets, guide, Workstation } from './workstation.js';
 
@@ -16,6 +18,24 @@ test("the chart and its guide have the package's version", () => {
   const chart = parse(readFileSync(join(projectRoot(), 'deploy/helm/Chart.yaml'), 'utf8'));
   expect(chart).toMatchObject({ version: productVersion(), appVersion: productVersion() });
   expect(guide('docker push')).toContain(`:${productVersion()}\n`);
+});
+
+test.skipIf(!hasKubernetes)('a parent chart can switch the chart on and off, and pass global values', () => {
+  const parent = temporaryDirectory();
+  cpSync(join(projectRoot(), 'deploy/helm'), join(parent, 'charts/slipway'), { recursive: true });
+  const dependencies = [{ name: 'slipway', version: productVersion(), condition: 'slipway.enabled' }];
+  const chart = { apiVersion: 'v2', name: 'platform', version: '1.0.0', dependencies };
+  writeFileSync(join(parent, 'Chart.yaml'), JSON.stringify(chart));
+  const render = (isEnabled: boolean) =>
+    execFileSync(
+      'helm',
+      ['template', 'prod', parent, '--set', `slipway.enabled=${isEnabled},global.team=ops`],
+      {
+        encoding: 'utf8',
+      },
+    );
+  expect(render(true)).toContain('slipway-provisioner');
+  expect(render(false).trim()).toBe('');
 });
 
 /** Submits each workload's pod, because the policy rejects only pods. Also checks that their Secrets exist. */
