@@ -27,11 +27,23 @@ export interface Checkout {
   readonly set: ProfileSet;
 }
 
+/** A file that the loader has asked for. */
+export interface RequestedFile {
+  /** As in Checkout. */
+  readonly directory: string;
+  /** Relative to the directory. */
+  readonly name: string;
+  readonly kind: string;
+  /** Undefined if it could not be read. */
+  readonly content: Buffer | undefined;
+}
+
 export interface CheckoutOptions {
   /** Default: true. The check reads the keys of the site around the directory. */
   readonly detectsCopiedKeys?: boolean;
   /** Replaces the content of the profiles file. */
   readonly profilesContent?: Buffer;
+  readonly onRead?: (file: RequestedFile) => void;
 }
 
 const maxAccessFileBytes = 2 ** 20;
@@ -43,18 +55,22 @@ const privateFileProblem = 'it is a key or a secret of the site, which operators
  */
 export async function readCheckout(
   path: string,
-  { detectsCopiedKeys = true, profilesContent }: CheckoutOptions = {},
+  { detectsCopiedKeys = true, profilesContent, onRead }: CheckoutOptions = {},
 ): Promise<Checkout> {
   const file = await profilesFileAt(resolve(path));
   const directory = await realpath(dirname(file)).catch(() => dirname(file));
   const guard = new FileGuard(directory, detectsCopiedKeys);
   const contents = new Map<string, Buffer>();
   if (profilesContent !== undefined) contents.set(basename(file), profilesContent);
-  const read = async (each: string, limit: number) => {
+  const read = async (each: string, limit: number, kind: string) => {
     const name = relative(directory, each);
-    const content = contents.get(name) ?? (await guard.read(each, limit));
-    contents.set(name, content);
-    return content;
+    try {
+      const content = contents.get(name) ?? (await guard.read(each, limit));
+      contents.set(name, content);
+      return content;
+    } finally {
+      onRead?.({ directory, name, kind, content: contents.get(name) });
+    }
   };
   const site = enclosingSite(directory);
   const onHost = (each: string) => (site === undefined ? each : hostPathOf(site, each));

@@ -13,11 +13,10 @@ import { findRevision, revisionTimeout, withRevisions } from '../../connection/r
 import { hasFilter } from '../../options/node-filter.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { addRolloutOptions, addUpdateOptions } from '../../rollout/start.js';
-import { readCheckout } from '../../site/checkout.js';
+import { readCheckedCheckout } from '../../site/git/checked-checkout.js';
 import { defaultProfilesFile } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
 import { askAboutSkipped, askAndApply } from './approval.js';
-import { commitOf } from './git-commit.js';
 import { OlderRunner } from './older-runner.js';
 import { type Candidate, Proposal, readStored } from './proposal.js';
 import { prepareReview, type Review } from './review.js';
@@ -68,8 +67,10 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
 }
 
 async function readLocal(path: string | undefined, terminal: Terminal): Promise<Candidate> {
-  const checkout = await readCheckout(expandHome(path ?? (await defaultProfilesFile()), terminal.env));
-  return { ...checkout, commit: commitOf(checkout, terminal) };
+  const { env } = terminal;
+  const checkout = await readCheckedCheckout(expandHome(path ?? (await defaultProfilesFile()), env), env);
+  for (const warning of checkout.warnings) terminal.err(`warning: ${printable(warning)}\n`);
+  return checkout;
 }
 
 async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>): Promise<void> {

@@ -17,7 +17,7 @@ import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
 import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from '../../options/node-values.js';
 import { jsonDocument } from '../../presentation/json/print.js';
-import { readCheckout } from '../../site/checkout.js';
+import { type CheckedCheckout, readCheckedCheckout } from '../../site/git/checked-checkout.js';
 import {
   defaultProfilesFile,
   findUnreadableProfileFiles,
@@ -77,9 +77,9 @@ function load(file: string, { env }: Terminal, options: LoadOptions): Promise<Lo
   return loadProfiles(profileFilesAt(expandHome(file, env)), undefined, options).catch(returnIfInvalid);
 }
 
-/** Returns why `slipway apply` would refuse the files, or undefined. */
-function whyNotPublishable(file: string, { env }: Terminal): Promise<ConfigError | undefined> {
-  return readCheckout(expandHome(file, env)).then(() => undefined, returnIfInvalid);
+/** Returns the error with which `slipway apply` would refuse the files, instead of throwing it. */
+function readPublishable(file: string, { env }: Terminal): Promise<CheckedCheckout | ConfigError> {
+  return readCheckedCheckout(expandHome(file, env), env).catch(returnIfInvalid);
 }
 
 function returnIfInvalid(error: unknown): ConfigError {
@@ -92,23 +92,26 @@ function reportInvalid({ message }: ConfigError, terminal: Terminal): SilentExit
   return new SilentExitError(exitCodes.usage);
 }
 
+function reportFailedCheck(error: ConfigError, { json }: CheckOptions, terminal: Terminal): SilentExitError {
+  if (!json) return reportInvalid(error, terminal);
+  terminal.out(jsonDocument({ ok: false, problems: error.problems, warnings: [] }));
+  return new SilentExitError(exitCodes.usage);
+}
+
 async function check(file: string, options: CheckOptions, terminal: Terminal): Promise<void> {
-  const refusal = options.publish && (await whyNotPublishable(file, terminal));
+  const checkout = options.publish && (await readPublishable(file, terminal));
+  if (checkout instanceof ConfigError) throw reportFailedCheck(checkout, options, terminal);
   const isPublished = options.publish ?? (await isInPublishingSite(expandHome(file, terminal.env)));
   const secrets = options.secrets ? 'READ_IF_PRESENT' : 'MASK';
   const needsSecretsDir = isPublished ? undefined : 'UNLESS_PUBLISHED';
-  const loaded =
-    refusal ?? (await load(file, terminal, { secrets, needsSecretsDir, mayBeStored: isPublished }));
-  if (loaded instanceof ConfigError) {
-    if (!options.json) throw reportInvalid(loaded, terminal);
-    terminal.out(jsonDocument({ ok: false, problems: loaded.problems, warnings: [] }));
-    throw new SilentExitError(exitCodes.usage);
-  }
+  const loaded = await load(file, terminal, { secrets, needsSecretsDir, mayBeStored: isPublished });
+  if (loaded instanceof ConfigError) throw reportFailedCheck(loaded, options, terminal);
   const { set } = loaded;
   const warnings = [...loaded.warnings];
   for (const { isInSecretsDir, message } of await findUnreadableProfileFiles(expandHome(file, terminal.env)))
     if (options.secrets || !isInSecretsDir) warnings.push(message);
-  const notes = profileNotes(set);
+  // The state of one clone does not make the profiles fail --strict.
+  const notes = [...(checkout?.warnings ?? []), ...profileNotes(set)];
   const ok = !options.strict || warnings.length === 0;
   const [profiles, rows] = [set.profiles.length, set.data?.rows.size ?? 0];
   const unreadSecrets = [...set.secrets].flatMap(([name, value]) => (value ? [] : name));

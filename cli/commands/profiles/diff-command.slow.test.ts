@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { slipway } from '../../../test/support/fakes/fake-terminal.js';
+import { Repository } from '../../../test/support/git-repository.js';
 import { oneProfile, writeProfiles } from '../../../test/support/profiles.js';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
 
@@ -79,4 +81,29 @@ test('compares two files for given names, facts and labels', async () => {
   const flags = ['--node', 'n2', '--node', 'N1', '--fact', 'f=1', '--label', 'l=2'];
   const { out } = await diff(inline('a'), inline('{{ facts.f }} {{ labels.l }}'), ...flags);
   expect(out).toMatch(/^2 nodes: n1, n2\n.*\n\+1 2\n/s);
+});
+
+test('reads a file from the commit that the revision records for its submodule', async () => {
+  const site = Repository.create({
+    'profiles.yaml': oneProfile('files: [{ path: f, template: a/common/t }]'),
+  });
+  site.addSubmodule('a/common', Repository.create({ t: 'old\n' }));
+  new Repository(site.path('a/common')).commit({ t: 'new\n' });
+  site.commit();
+  const { code, out } = await diff('HEAD~', site.path('profiles.yaml'), '--node', 'n1');
+  expect([code, out]).toEqual([0, expect.stringContaining('-old\n+new\n')]);
+});
+
+test('does not count an unchanged file of Git LFS as changed', async () => {
+  const digest = createHash('sha256').update('real').digest('hex');
+  const site = Repository.create({
+    'profiles.yaml': oneProfile('files: [{ path: f, source: big }]'),
+    big: `version https://git-lfs.github.com/spec/v1\noid sha256:${digest}\nsize 4\n`,
+  });
+  const summary = async (big: string) => {
+    site.write({ big });
+    return (await diff('HEAD', site.path('profiles.yaml'), '--node', 'n1')).out;
+  };
+  expect(await summary('real')).toContain('0 nodes changed');
+  expect(await summary('edited')).toContain('1 node changed');
 });

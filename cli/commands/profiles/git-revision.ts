@@ -1,16 +1,24 @@
-// Reads a profile set from a git revision, without using the work tree or the index.
+// Reads a profile set from a git revision, without changing the work tree or the index.
 
-import { spawnSync } from 'node:child_process';
-import { realpathSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { ProfileFiles, readBounded } from '../../../services/provisioner/offline/profiles.js';
-import { errorCode, messageOf } from '../../../shared/errors.js';
+import { messageOf } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { quote } from '../../../shared/text.js';
 import { UsageError } from '../../command-error.js';
+import { lfsDigestOf } from '../../site/git/lfs.js';
+import { Git } from '../../site/git/run.js';
 import type { Terminal } from '../../terminal.js';
 
-const timeout = 30_000;
+interface GitObject {
+  /** Undefined if there is no such object. */
+  readonly id: string | undefined;
+  readonly type: string | undefined;
+  readonly content: Buffer;
+}
+
 /** Room for git's output around a file's content. */
 const headerBytes = 8_192;
 
@@ -21,32 +29,10 @@ const headerBytes = 8_192;
  */
 export function filesAtRevision(revision: string, file: string, terminal: Terminal): ProfileFiles {
   const cwd = realpathSync(dirname(file));
-  // Git hooks set these, and git would then take `cwd` for the top of the repository.
-  const env = { ...terminal.env, GIT_DIR: undefined, GIT_WORK_TREE: undefined };
-  const git = (args: readonly string[], input = '', limit = 0) => {
-    const { error, status, stdout, stderr } = spawnSync('git', args, {
-      cwd,
-      env,
-      input,
-      timeout,
-      maxBuffer: limit + headerBytes,
-    });
-    if (errorCode(error) === 'ENOENT') throw new Error('git is not installed, or is not on the PATH');
-    if (errorCode(error) === 'ENOBUFS') throw new Error(`it exceeds the limit of ${limit} bytes`);
-    if (status !== 0) throw error ?? new Error(`git failed in ${cwd}: ${stderr.toString().trim()}`);
-    return stdout;
-  };
-  // Names go to standard input, so that git never reads one as an option.
-  const lookUp = (name: string, mode: '--batch' | '--batch-check', limit?: number) => {
-    if (/[\r\n\0]/.test(name)) throw new Error('the name contains a control character');
-    const output = git(['cat-file', mode, '--follow-symlinks'], `${name}\n`, limit);
-    const end = output.indexOf('\n');
-    const [, id, type] = /^([0-9a-f]+) (\w+) \d+$/.exec(output.toString('utf8', 0, end)) ?? [];
-    return { id, type, content: output.subarray(end + 1, -1) };
-  };
   try {
-    const top = git(['rev-parse', '--show-toplevel']).toString().slice(0, -1);
-    const { id, type } = lookUp(revision, '--batch-check');
+    const top = new Git(cwd, terminal.env).run(['rev-parse', '--show-toplevel']).toString().slice(0, -1);
+    const git = new Git(top, terminal.env);
+    const { id, type } = lookUp(git, revision, '--batch-check');
     if (id === undefined || type === 'blob') throw new Error(`${top} has no such revision`);
     return new ProfileFiles(join(cwd, basename(file)), async (path, limit) => {
       const name = relative(top, path);
@@ -54,13 +40,48 @@ export function filesAtRevision(revision: string, file: string, terminal: Termin
         terminal.err(`warning: ${printable(path)} is outside the repository, so it is read from disk\n`);
         return await readBounded(path, limit);
       }
-      const { type, content } = lookUp(`${id}:${name}`, '--batch', limit);
-      if (type !== 'blob') throw new Error(`revision ${revision} has no file ${name}`);
+      const content = readBlob(git, id, name, limit);
+      if (content === undefined) throw new Error(`revision ${revision} has no file ${name}`);
       if (content.length > limit) throw new Error(`it exceeds the limit of ${limit} bytes`);
-      return content;
+      return (await unchangedLfsFile(content, path, limit)) ?? content;
     });
   } catch (cause) {
     const message = `${quote(revision)} is not a file, and cannot be read as a git revision`;
     throw new UsageError(`${message}: ${messageOf(cause)}`, { cause });
   }
+}
+
+/** Names go to standard input, so that git never reads one as an option. */
+function lookUp(git: Git, name: string, mode: '--batch' | '--batch-check', limit = 0): GitObject {
+  if (/[\r\n\0]/.test(name)) throw new Error('the name contains a control character');
+  const options = { input: `${name}\n`, maxBytes: limit + headerBytes };
+  const output = git.run(['cat-file', mode, '--follow-symlinks'], options);
+  const end = output.indexOf('\n');
+  const [, id, type] = /^([0-9a-f]+) (\w+) \d+$/.exec(output.toString('utf8', 0, end)) ?? [];
+  return { id, type, content: output.subarray(end + 1, -1) };
+}
+
+/** Reads a file of a submodule from the commit that the revision records for it. */
+function readBlob(git: Git, revision: string, name: string, limit: number): Buffer | undefined {
+  const { type, content } = lookUp(git, `${revision}:${name}`, '--batch', limit);
+  if (type === 'blob') return content;
+  for (const { index } of name.matchAll(/\//g)) {
+    const root = name.slice(0, index);
+    const [entry = ''] = git.listFor(['ls-tree', '-z', revision], [root]);
+    const commit = /^160000 commit (\w+)\t/.exec(entry)?.[1];
+    if (commit === undefined) continue;
+    const inner = git.at(join(git.directory, root));
+    if (!existsSync(join(inner.directory, '.git')) || inner.findCommit(commit) === undefined)
+      throw new Error(`the submodule ${root} lacks the commit ${commit}; check it out with its history`);
+    return readBlob(inner, commit, name.slice(index + 1), limit);
+  }
+  return undefined;
+}
+
+/** Returns the file on disk if `stored` is its LFS pointer, so that it does not count as changed. */
+async function unchangedLfsFile(stored: Buffer, path: string, limit: number): Promise<Buffer | undefined> {
+  const digest = lfsDigestOf(stored);
+  if (digest === undefined) return undefined;
+  const content = await readBounded(path, limit).catch(() => undefined);
+  return content && createHash('sha256').update(content).digest('hex') === digest ? content : undefined;
 }

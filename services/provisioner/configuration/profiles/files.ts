@@ -24,7 +24,7 @@ export type FileKind = keyof typeof maxBytes;
 const maxTotalBytes = 256 * 2 ** 20;
 
 /** Returns the content at an absolute path. Rejects if it has more than `limit` bytes. */
-export type FileReader = (path: string, limit: number) => Promise<Buffer>;
+export type FileReader = (path: string, limit: number, kind: FileKind) => Promise<Buffer>;
 
 /** Use one instance for one attempt to load a set. */
 export class ProfileFiles {
@@ -70,7 +70,7 @@ export class ProfileFiles {
         `${name} is in secrets_dir; list it under secrets and write {{ secrets.NAME }}, or move it`,
       );
     if (!this.#versions.has(path)) this.#versions.set(path, await this.versionOf(path));
-    const content = await this.#reader(path, maxBytes[kind]).catch((cause: unknown) => {
+    const content = await this.#reader(path, maxBytes[kind], kind).catch((cause: unknown) => {
       // The name may be content that was put under the wrong key.
       if ((kind === 'template' || kind === 'source') && /[\n=]|: |^.{256}/.test(name))
         throw new ProfileError(

@@ -1,0 +1,224 @@
+import { chmodSync, rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { slipway } from '../../../test/support/fakes/fake-terminal.js';
+import { gitEnv, Repository } from '../../../test/support/git-repository.js';
+import { oneProfile } from '../../../test/support/profiles.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
+import { readCheckedCheckout } from './checked-checkout.js';
+
+const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'a'.repeat(64)}\nsize 200000\n`;
+const withoutGit = { ...gitEnv, PATH: '/nonexistent' };
+
+function profilesWith(name: string, kind = 'source'): string {
+  return oneProfile(`files: [{ path: out, ${kind}: ${JSON.stringify(name)} }]`);
+}
+
+function siteWith(name: string, content: string, others: Record<string, string> = {}): Repository {
+  return Repository.create({ 'profiles.yaml': profilesWith(name), [name]: content, ...others });
+}
+
+function read({ directory }: Repository, env = gitEnv) {
+  return readCheckedCheckout(directory, env);
+}
+
+async function expectClean(repository: Repository): Promise<void> {
+  expect(await read(repository)).toMatchObject({ commit: repository.head, warnings: [] });
+}
+
+async function isDirty(repository: Repository): Promise<boolean> {
+  return (await read(repository)).commit === `${repository.head}-dirty`;
+}
+
+function leaveConflict(repository: Repository, name: string): void {
+  repository.git('checkout', '-b', 'theirs');
+  repository.commit({ [name]: 'theirs\n' });
+  repository.git('checkout', '--detach', 'HEAD~');
+  repository.commit({ [name]: 'ours\n' });
+  expect(() => repository.git('merge', 'theirs')).toThrow();
+}
+
+/** The profiles use common/inner/motd, which is in a submodule of a submodule. */
+function siteWithSubmodules() {
+  const middle = Repository.create({ README: 'one' });
+  middle.addSubmodule('inner', Repository.create({ motd: 'one\n' }));
+  const site = Repository.create({ 'profiles.yaml': profilesWith('common/inner/motd') });
+  site.addSubmodule('common', middle);
+  return { site, inner: new Repository(site.path('common/inner')) };
+}
+
+describe('the commit', () => {
+  it('is dirty only if a published file differs or is not tracked', async () => {
+    const top = new Repository(temporaryDirectory());
+    top.write({ 'site/profiles.yaml': profilesWith('fïle'), 'site/fïle': 'one', 'site/README': 'one' });
+    const commit = async () => (await readCheckedCheckout(top.path('site'), gitEnv)).commit;
+    expect(await commit()).toBe('');
+    top.git('init');
+    expect(await commit()).toBe('');
+    top.git('add', 'site/profiles.yaml', 'site/README');
+    top.git('commit', '-m', 'first');
+    expect(await commit()).toBe(`${top.head}-dirty`);
+    top.commit();
+    top.write({ 'site/README': 'two' });
+    chmodSync(top.path('site/fïle'), 0o755);
+    expect(await commit()).toBe(top.head);
+    top.git('update-index', '--assume-unchanged', 'site/fïle');
+    top.write({ 'site/fïle': 'two' });
+    expect(await commit()).toBe(`${top.head}-dirty`);
+  });
+
+  it.each(['--all', ':(top)*', 'a "b" $(c)', '0:x'])('follows the file %s', async (name) => {
+    const site = siteWith(name, 'one\n');
+    await expectClean(site);
+    await expect(read(site.clone('-c', 'core.autocrlf=true'))).resolves.toHaveProperty('warnings.length', 1);
+    site.write({ [name]: 'two\n' });
+    expect(await isDirty(site)).toBe(true);
+  });
+
+  it('is found in a linked work tree with SHA-256, and under the variables of a hook', async () => {
+    const site = Repository.create(
+      { 'profiles.yaml': profilesWith('f'), f: 'one' },
+      '--object-format=sha256',
+    );
+    const linked = new Repository(join(temporaryDirectory(), 'linked'));
+    site.git('worktree', 'add', linked.directory);
+    const head = linked.commit({ f: 'two' });
+    const env = { ...gitEnv, GIT_DIR: site.path('.git'), GIT_INDEX_FILE: '.git/index' };
+    expect(await read(linked, env)).toMatchObject({ commit: head, warnings: [] });
+  });
+
+  it('is dirty if a link leads to another committed file', async () => {
+    const site = Repository.create({ 'profiles.yaml': profilesWith('link/f'), 'a/f': 'a', 'b/f': 'b' });
+    symlinkSync('a', site.path('link'));
+    site.commit();
+    await expectClean(site);
+    rmSync(site.path('link'));
+    symlinkSync('b', site.path('link'));
+    expect(await isDirty(site)).toBe(true);
+  });
+
+  it('covers nested submodules, and warns about one at another commit', async () => {
+    const { site, inner } = siteWithSubmodules();
+    await expectClean(site);
+    inner.commit({ unused: 'one' });
+    await expectClean(site);
+    inner.write({ motd: 'two\n' });
+    expect(await isDirty(site)).toBe(true);
+    inner.commit();
+    expect(await read(site)).toMatchObject({
+      commit: `${site.head}-dirty`,
+      warnings: [expect.stringMatching(/^common\/inner is a submodule at another commit/)],
+    });
+  });
+});
+
+describe('the check refuses', () => {
+  it('an LFS pointer, with or without git and a repository', async () => {
+    const site = siteWith('geo.db', pointer, { '.gitattributes': '*.db filter=lfs -text\n' });
+    const problem = 'geo.db is a Git LFS pointer';
+    await expect(read(site)).rejects.toThrow(problem);
+    await expect(read(site, withoutGit)).rejects.toThrow(problem);
+    site.commit({ 'geo.db': `# A pointer looks like this:\n${pointer}` });
+    await expectClean(site);
+    rmSync(site.path('.git'), { recursive: true });
+    site.write({ 'geo.db': pointer.replaceAll('\n', '\r\n') });
+    await expect(read(site)).rejects.toThrow(problem);
+  });
+
+  it('a file that git-crypt has not decrypted', async () => {
+    await expect(read(siteWith('f', '\0GITCRYPT\0abc'))).rejects.toThrow('git-crypt unlock');
+  });
+
+  it('a file until its filter has converted it', async () => {
+    const site = siteWith('f', 'uryyb\n', { '.gitattributes': 'f filter=rot13\n' });
+    await expect(read(site)).rejects.toThrow('f needs the git filter rot13');
+    site.git('config', 'filter.rot13.smudge', 'cat');
+    await expectClean(site);
+    for (const key of ['smudge', 'clean']) site.git('config', `filter.rot13.${key}`, 'tr a-z n-za-m');
+    await expect(read(site)).rejects.toThrow('f was checked out without its git filter');
+    rmSync(site.path('f'));
+    site.git('checkout', 'f');
+    await expectClean(site);
+  });
+
+  it.each([
+    ['link', 'a/f'],
+    ['link/f', 'a'],
+  ])('%s if git has written the link as text', async (name, target) => {
+    const site = Repository.create({ 'profiles.yaml': profilesWith(name), 'a/f': 'one' });
+    symlinkSync(target, site.path('link'));
+    site.commit();
+    await expect(read(site.clone('-c', 'core.symlinks=false'))).rejects.toThrow('link is a symbolic link');
+  });
+
+  it('a file outside a sparse checkout, and leaves a deleted one to the loader', async () => {
+    const site = siteWith('a/f', 'one');
+    await expect(read(site.clone('--sparse'))).rejects.toThrow('a/f is outside the sparse checkout');
+    rmSync(site.path('a/f'));
+    await expect(read(site)).rejects.toThrow('a/f does not exist');
+  });
+
+  it.each(['f', 'profiles.yaml'])('%s while it is unmerged', async (name) => {
+    const site = siteWith('f', 'one\n');
+    leaveConflict(site, name);
+    await expect(read(site)).rejects.toThrow(`${name} has a merge conflict`);
+    await expect(read(site, withoutGit)).rejects.toThrow(`${name} has the markers of a merge conflict`);
+  });
+
+  it('no conflict in a file that is not published, and no committed markers', async () => {
+    const site = siteWith('f', '<<<<<<< a\n=======\n>>>>>>> b\n', { README: 'one\n' });
+    leaveConflict(site, 'README');
+    await expectClean(site);
+  });
+
+  it('a submodule that is not checked out, or has a conflict', async () => {
+    const { site, inner } = siteWithSubmodules();
+    const clone = site.clone();
+    await expect(read(clone)).rejects.toThrow('common is a submodule that is not checked out');
+    clone.git('submodule', 'update', '--init');
+    await expect(read(clone)).rejects.toThrow('common/inner is a submodule that is not checked out');
+    leaveConflict(inner, 'motd');
+    await expect(read(site)).rejects.toThrow('common/inner/motd has a merge conflict');
+  });
+});
+
+describe('the check warns', () => {
+  it('about a source whose line endings depend on the clone', async () => {
+    const site = siteWith('run', '#!/bin/sh\n');
+    const clone = () => site.clone('-c', 'core.autocrlf=true');
+    expect(await read(clone())).toMatchObject({
+      commit: `${site.head}-dirty`,
+      warnings: [expect.stringMatching(/^run has CRLF line endings/)],
+    });
+    site.commit({ 'profiles.yaml': profilesWith('run', 'template') });
+    await expectClean(clone());
+    site.commit({ 'profiles.yaml': profilesWith('run'), '.gitattributes': 'run eol=crlf\n' });
+    await expectClean(clone());
+    await expectClean(siteWith('run.bat', 'echo\r\n').clone('-c', 'core.autocrlf=true'));
+  });
+
+  it.each([
+    ['git is not installed', withoutGit],
+    ['safe.directory', { ...gitEnv, GIT_TEST_ASSUME_DIFFERENT_OWNER: '1' }],
+  ])('with "%s" only in a repository', async (text, env) => {
+    const site = siteWith('f', 'one');
+    expect(await read(site, env)).toMatchObject({ commit: '', warnings: [expect.stringContaining(text)] });
+    rmSync(site.path('.git'), { recursive: true });
+    expect(await read(site, env)).toMatchObject({ commit: '', warnings: [] });
+  });
+});
+
+it('makes apply and profiles check --publish fail without a connection, but not --strict for a warning', async () => {
+  const run = (...argv: string[]) => slipway(argv, { env: gitEnv });
+  const file = siteWith('f', pointer).path('profiles.yaml');
+  const refusal = { code: 2, err: expect.stringContaining('f is a Git LFS pointer') };
+  expect(await run('apply', file, '--yes', '--insecure', '--provisioner', '127.0.0.1:1')).toMatchObject(
+    refusal,
+  );
+  expect(await run('profiles', 'check', file, '--publish')).toMatchObject(refusal);
+  const converted = siteWith('f', 'one\n').clone('-c', 'core.autocrlf=true').path('profiles.yaml');
+  expect(await run('profiles', 'check', converted, '--publish', '--strict')).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('f has CRLF line endings'),
+  });
+});

@@ -1,0 +1,118 @@
+// Reads the files of a revision, refuses those that git has left unfinished, and finds their commit.
+
+import { existsSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { ConfigError } from '../../../shared/config-error.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { type Checkout, type RequestedFile, readCheckout } from '../checkout.js';
+import { lfsDigestOf } from './lfs.js';
+import { followLinks } from './links.js';
+import { Git, GitError } from './run.js';
+import { type Finding, inspectWorkTree, type WorkFile } from './work-tree.js';
+
+export interface CheckedCheckout extends Checkout {
+  /** HEAD's hash, with `-dirty` if a file differs from it or is not tracked. Empty if git names no commit. */
+  readonly commit: string;
+  /** They can contain control characters. */
+  readonly warnings: readonly string[];
+}
+
+interface GitState {
+  readonly head: string | undefined;
+  readonly findings: readonly Finding[];
+  /** Why git cannot read the repository, if there is one. */
+  readonly failure?: string;
+}
+
+const maxListed = 20;
+const gitCryptHeader = '\0GITCRYPT\0';
+
+/**
+ * Like {@link readCheckout}, and also checks the files against their repository, if they are in one.
+ *
+ * @throws ConfigError, UsageError
+ */
+export async function readCheckedCheckout(path: string, env: NodeJS.ProcessEnv): Promise<CheckedCheckout> {
+  const requested: RequestedFile[] = [];
+  const checkout = await readCheckout(path, { onRead: (file) => requested.push(file) }).catch(
+    (error: unknown) => {
+      // A conflict or a missing submodule is the cause of the error that the loader reports.
+      if (error instanceof ConfigError && requested[0])
+        check(new Git(requested[0].directory, env), requested);
+      throw error;
+    },
+  );
+  return { ...checkout, ...check(new Git(checkout.directory, env), requested) };
+}
+
+/** @throws ConfigError */
+function check(git: Git, requested: readonly RequestedFile[]): Pick<CheckedCheckout, 'commit' | 'warnings'> {
+  const { directory } = git;
+  const files = requested.flatMap(({ name, kind, content }) =>
+    followLinks(directory, { path: name, content, kind: kind === 'source' ? 'SOURCE' : 'TEXT' }),
+  );
+  const { head, findings, failure } = readGitState(git, files);
+  const unfinished = files.flatMap(({ path, content }): Finding[] => {
+    const message = content && contentProblem(content, failure !== undefined);
+    return message === undefined ? [] : [{ path: join(directory, path), level: 'REFUSAL', message }];
+  });
+  const refusals = linesOf([...unfinished, ...findings], 'REFUSAL', directory);
+  if (refusals.length > 0) {
+    const problems = refusals.map((line) => ({ path: '', message: printable(line) }));
+    throw new ConfigError(`the checkout ${printable(directory)}`, problems);
+  }
+  if (failure !== undefined)
+    return {
+      commit: '',
+      warnings: [`cannot compare the files with their repository or find their commit: ${failure}`],
+    };
+  const suffix = findings.some(({ level }) => level === 'DIRTY') ? '-dirty' : '';
+  return {
+    commit: head === undefined ? '' : head + suffix,
+    warnings: linesOf(findings, 'WARNING', directory),
+  };
+}
+
+function readGitState(git: Git, files: readonly WorkFile[]): GitState {
+  const none = { head: undefined, findings: [] };
+  if (!isInRepository(git.directory)) return none;
+  try {
+    const head = git.findCommit('HEAD');
+    return { head, findings: inspectWorkTree(git, head, files) };
+  } catch (error) {
+    if (!(error instanceof GitError)) throw error;
+    return error.reason === 'NO_REPOSITORY' ? none : { ...none, failure: error.message };
+  }
+}
+
+/** Needs no git, so that a plain directory gets no warning on a machine without it. */
+function isInRepository(directory: string): boolean {
+  const parent = dirname(directory);
+  return existsSync(join(directory, '.git')) || (parent !== directory && isInRepository(parent));
+}
+
+/**
+ * Finds the problems that an archive of a repository has too.
+ *
+ * @param lacksIndex true if git cannot list the unmerged files of the repository
+ */
+function contentProblem(content: Buffer, lacksIndex: boolean): string | undefined {
+  if (lfsDigestOf(content) !== undefined)
+    return 'is a Git LFS pointer instead of its content; install git-lfs, and run "git lfs install --local" and "git lfs pull" in its repository';
+  if (content.toString('latin1', 0, gitCryptHeader.length) === gitCryptHeader)
+    return 'is still encrypted by git-crypt; run "git-crypt unlock"';
+  if (!lacksIndex) return undefined;
+  const text = content.toString('latin1');
+  const hasMarkers = [/^<{7} /m, /^={7}\r?$/m, /^>{7} /m].every((marker) => marker.test(text));
+  return hasMarkers ? 'has the markers of a merge conflict; resolve it' : undefined;
+}
+
+/** Returns a line for the first finding of each path. */
+function linesOf(findings: readonly Finding[], level: Finding['level'], directory: string): string[] {
+  const byPath = new Map<string, string>();
+  for (const { path, message } of findings.filter((each) => each.level === level))
+    if (!byPath.has(path)) byPath.set(path, `${relative(directory, path)} ${message}`);
+  const lines = [...byPath.values()];
+  if (lines.length <= maxListed) return lines;
+  return [...lines.slice(0, maxListed), `${lines.length - maxListed} more files are not listed`];
+}

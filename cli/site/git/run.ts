@@ -1,0 +1,115 @@
+// Runs git in a directory, without a prompt and without the network.
+
+import { spawnSync } from 'node:child_process';
+import { errorCode, messageOf } from '../../../shared/errors.js';
+import { clip } from '../../../shared/text.js';
+
+const timeoutMs = 60_000;
+const maxOutputBytes = 256 * 2 ** 20;
+/** With paths of 1,024 bytes, this stays below the kernel's limit for arguments. */
+const pathsPerCall = 100;
+
+const variables = {
+  // Git hooks set these, and they would then also apply in a subdirectory or a submodule.
+  GIT_DIR: undefined,
+  GIT_WORK_TREE: undefined,
+  GIT_INDEX_FILE: undefined,
+  GIT_LITERAL_PATHSPECS: '1',
+  GIT_TERMINAL_PROMPT: '0',
+  LC_ALL: 'C',
+};
+
+/** Git is missing, or has failed. The message can contain control characters. */
+export class GitError extends Error {
+  override readonly name = 'GitError';
+  readonly reason: 'NO_REPOSITORY' | 'GIT_FAILED';
+
+  constructor(message: string, reason: GitError['reason'] = 'GIT_FAILED') {
+    super(message);
+    this.reason = reason;
+  }
+}
+
+export interface RunOptions {
+  readonly input?: string;
+  readonly maxBytes?: number;
+}
+
+/** Methods throw a GitError. */
+export class Git {
+  readonly directory: string;
+  readonly #env: NodeJS.ProcessEnv;
+
+  constructor(directory: string, env: NodeJS.ProcessEnv) {
+    this.directory = directory;
+    this.#env = env;
+  }
+
+  /** Returns the runner for another directory, such as that of a submodule. */
+  at(directory: string): Git {
+    return new Git(directory, this.#env);
+  }
+
+  /** Returns the standard output. */
+  run(args: readonly string[], options: RunOptions = {}): Buffer {
+    const { status, stdout, stderr } = this.#spawn(args, options);
+    if (status !== 0) throw this.#failure(stderr);
+    return stdout;
+  }
+
+  /** Returns the trimmed output of a command that exits with 1 to answer "no", or undefined in that case. */
+  query(...args: string[]): string | undefined {
+    // A partial clone would ask its remote for a commit that it lacks.
+    const { status, stdout, stderr } = this.#spawn(args, {}, { GIT_NO_LAZY_FETCH: '1' });
+    if (status === 1) return undefined;
+    if (status !== 0) throw this.#failure(stderr);
+    return stdout.toString().trim();
+  }
+
+  /** Returns the full hash of a commit, or undefined if the repository does not have it. @param name HEAD or a hash */
+  findCommit(name: string): string | undefined {
+    return this.query('rev-parse', '--quiet', '--verify', `${name}^{commit}`);
+  }
+
+  /** Returns the items of an output in which each ends with `terminator`. */
+  list(args: readonly string[], terminator = '\0'): string[] {
+    return this.run(args).toString().split(terminator).slice(0, -1);
+  }
+
+  /** Like {@link list}, for any number of paths. It runs nothing if there are none. */
+  listFor(args: readonly string[], paths: readonly string[], terminator?: string): string[] {
+    const items: string[] = [];
+    for (let first = 0; first < paths.length; first += pathsPerCall)
+      items.push(...this.list([...args, '--', ...paths.slice(first, first + pathsPerCall)], terminator));
+    return items;
+  }
+
+  #spawn(args: readonly string[], { input = '', maxBytes = maxOutputBytes }: RunOptions, env = {}) {
+    const result = spawnSync('git', args, {
+      cwd: this.directory,
+      env: { ...this.#env, ...variables, ...env },
+      input,
+      timeout: timeoutMs,
+      maxBuffer: maxBytes,
+    });
+    const code = errorCode(result.error);
+    if (code === 'ENOENT') throw new GitError('git is not installed, or is not on the PATH');
+    if (code === 'ENOBUFS') throw new GitError(`git's output exceeds the limit of ${maxBytes} bytes`);
+    if (code === 'ETIMEDOUT') throw new GitError(`git ${args[0]} took longer than ${timeoutMs / 1000} s`);
+    // Git can fail before it reads its input.
+    if (result.error && code !== 'EPIPE') throw new GitError(`cannot run git: ${messageOf(result.error)}`);
+    return result;
+  }
+
+  #failure(stderr: Buffer): GitError {
+    const text = clip(
+      stderr
+        .toString()
+        .trim()
+        .replaceAll(/\s*\n\s*/g, ' '),
+      2_000,
+    );
+    const reason = text.includes('not a git repository (or any') ? 'NO_REPOSITORY' : 'GIT_FAILED';
+    return new GitError(`git failed in ${this.directory}: ${text}`, reason);
+  }
+}

@@ -1,0 +1,194 @@
+// Compares files with git's index and with a commit, also inside submodules.
+
+import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { quoteWord } from '../../../shared/process/shell-words.js';
+import type { Git } from './run.js';
+
+export interface WorkFile {
+  /** Relative to the directory in which git runs, and without a symbolic link among its parents. */
+  readonly path: string;
+  /** The target, for a link. Undefined if the file could not be read. */
+  readonly content: Buffer | undefined;
+  /** A source reaches the nodes byte for byte, whereas the loader converts the line endings of a text. */
+  readonly kind: 'SOURCE' | 'TEXT' | 'LINK';
+}
+
+export interface Finding {
+  /** Absolute. */
+  readonly path: string;
+  /** DIRTY means that the file differs from the commit, or is not in it. */
+  readonly level: 'REFUSAL' | 'WARNING' | 'DIRTY';
+  /** Follows the path. */
+  readonly message: string;
+}
+
+interface IndexEntry {
+  readonly mode: string;
+  readonly id: string;
+  readonly isUnmerged: boolean;
+  readonly isSparse: boolean;
+}
+
+type Index = ReadonlyMap<string, IndexEntry>;
+/** The ID of each file's blob, and of each submodule's commit. */
+type Tree = ReadonlyMap<string, string>;
+type ReadFile = WorkFile & { readonly content: Buffer };
+
+const modes = { link: '120000', submodule: '160000' };
+const updateSubmodules = 'run "git submodule update --init --recursive"';
+const unmerged = 'has a merge conflict; resolve it, and run "git add"';
+
+/**
+ * @param commit the commit that the files should come from, or undefined if there is none
+ * @throws GitError
+ */
+export function inspectWorkTree(git: Git, commit: string | undefined, files: readonly WorkFile[]): Finding[] {
+  const index = readIndex(git);
+  const tree = readTree(git, commit);
+  const own: WorkFile[] = [];
+  const nested = new Map<string, WorkFile[]>();
+  for (const file of files) {
+    const root = nestedRootOf(git, index, file.path);
+    if (root === undefined) {
+      own.push(file);
+      continue;
+    }
+    const inner = nested.get(root) ?? [];
+    inner.push({ ...file, path: file.path.slice(root.length + 1) });
+    nested.set(root, inner);
+  }
+  const read = own.filter((file): file is ReadFile => file.content !== undefined);
+  return [
+    ...own.flatMap((file) => findingAt(git, file.path, 'REFUSAL', indexProblem(file, index.get(file.path)))),
+    ...findUnfiltered(git, index, read),
+    ...findConvertedSources(git, read),
+    ...findDirty(git, tree, read),
+    ...[...nested].flatMap(([root, inner]) =>
+      inspectNested(git, root, index.get(root), tree.get(root), inner),
+    ),
+  ];
+}
+
+function readIndex(git: Git): Index {
+  const entries = git.list(['ls-files', '-z', '-t', '--stage']).map((line): [string, IndexEntry] => {
+    const [[tag, mode = '', id = '', stage], path] = splitLine(line);
+    return [path, { mode, id, isUnmerged: stage !== '0', isSparse: tag === 'S' }];
+  });
+  return new Map(entries);
+}
+
+function readTree(git: Git, commit: string | undefined): Tree {
+  const lines = commit === undefined ? [] : git.list(['ls-tree', '-r', '-z', commit]);
+  return new Map(lines.map(splitLine).map(([[, , id = ''], path]) => [path, id]));
+}
+
+function splitLine(line: string): [fields: string[], path: string] {
+  const tab = line.indexOf('\t');
+  return [line.slice(0, tab).split(/ +/), line.slice(tab + 1)];
+}
+
+/** Returns the outermost parent of a path that is a submodule or an untracked repository. */
+function nestedRootOf(git: Git, index: Index, path: string): string | undefined {
+  if (index.has(path)) return undefined;
+  const parents = [...path.matchAll(/\//g)].map((slash) => path.slice(0, slash.index));
+  return parents.find((parent) => index.get(parent)?.mode === modes.submodule || hasRepository(git, parent));
+}
+
+function hasRepository(git: Git, path: string): boolean {
+  return existsSync(join(git.directory, path, '.git'));
+}
+
+function inspectNested(
+  git: Git,
+  root: string,
+  entry: IndexEntry | undefined,
+  recorded: string | undefined,
+  files: readonly WorkFile[],
+): Finding[] {
+  if (entry?.isUnmerged) return findingAt(git, root, 'REFUSAL', unmerged);
+  if (!hasRepository(git, root)) {
+    // A copy of a checkout can have a submodule's files without its repository.
+    if (files.every(({ content }) => content !== undefined)) return dirtyAt(git, root);
+    return findingAt(git, root, 'REFUSAL', `is a submodule that is not checked out; ${updateSubmodules}`);
+  }
+  const inner = git.at(join(git.directory, root));
+  const findings = inspectWorkTree(inner, recorded && inner.findCommit(recorded), files);
+  const differs = findings.some(({ level }) => level === 'DIRTY');
+  if (!differs || entry === undefined || inner.findCommit('HEAD') === entry.id) return findings;
+  const message = `is a submodule at another commit than the repository records, as after "git pull"; unless you intend that, ${updateSubmodules}`;
+  return [...findings, ...findingAt(git, root, 'WARNING', message)];
+}
+
+function indexProblem({ content, kind }: WorkFile, entry: IndexEntry | undefined): string | undefined {
+  if (entry === undefined) return undefined;
+  if (entry.isUnmerged) return unmerged;
+  if (content === undefined && entry.isSparse)
+    return 'is outside the sparse checkout; include it with "git sparse-checkout add", or run "git sparse-checkout disable"';
+  if (entry.mode === modes.link && kind !== 'LINK' && content !== undefined && isBlob(content, entry.id))
+    return 'is a symbolic link that git has checked out as a text file; clone again with "git clone -c core.symlinks=true"';
+  return undefined;
+}
+
+/** Finds the files that have the form in which git stores them, although a filter should have converted them. */
+function findUnfiltered(git: Git, index: Index, files: readonly ReadFile[]): Finding[] {
+  const stored = files.filter(
+    ({ path, content, kind }) => kind !== 'LINK' && isBlob(content, index.get(path)?.id),
+  );
+  const input = stored.map(({ path }) => `${path}\0`).join('');
+  const fields = git.run(['check-attr', '-z', '--stdin', 'filter'], { input }).toString().split('\0');
+  return stored.flatMap((file, position) => {
+    const filter = fields[3 * position + 2] ?? '';
+    // The content shows whether a file of LFS is a pointer, also without git-lfs.
+    if (['unspecified', 'unset', 'set', 'lfs'].includes(filter)) return [];
+    return findingAt(git, file.path, 'REFUSAL', filterProblem(git, filter, file));
+  });
+}
+
+function filterProblem(git: Git, filter: string, { path, content }: ReadFile): string | undefined {
+  const isSetUp = ['smudge', 'process', 'clean'].some(
+    (key) => git.query('config', '--get', `filter.${filter}.${key}`) !== undefined,
+  );
+  if (!isSetUp)
+    return `needs the git filter ${filter}, which this clone lacks; set it up and check the file out again, or run "git config ${quoteWord(`filter.${filter}.smudge`)} cat" if the file is correct as it is`;
+  if (git.run(['cat-file', '--filters', `:./${path}`]).equals(content)) return undefined;
+  return `was checked out without its git filter ${filter}; delete the file, and restore it with "git checkout"`;
+}
+
+/** The attribute `eol=crlf` has the same effect in every clone, so it is the author's choice. */
+function findConvertedSources(git: Git, files: readonly ReadFile[]): Finding[] {
+  const paths = files.flatMap(({ path, content, kind }) =>
+    kind === 'SOURCE' && content.includes('\r\n') ? path : [],
+  );
+  const message =
+    'has CRLF line endings here, but LF in git, and nodes receive it as it is; clone with "git clone -c core.autocrlf=false -c core.eol=lf", or give it eol=lf or eol=crlf in .gitattributes';
+  return git
+    .listFor(['ls-files', '-z', '--eol'], paths)
+    .map(splitLine)
+    .filter(([fields]) => fields[0] === 'i/lf' && fields[1] === 'w/crlf' && !fields.includes('eol=crlf'))
+    .flatMap(([, path]) => [...findingAt(git, path, 'WARNING', message), ...dirtyAt(git, path)]);
+}
+
+/** Compares the content, because "git diff" skips a file that is marked as unchanged, and counts a mode. */
+function findDirty(git: Git, tree: Tree, files: readonly ReadFile[]): Finding[] {
+  const differing = files.filter(({ path, content }) => !isBlob(content, tree.get(path)));
+  const convertible = differing.flatMap(({ path, kind }) => (kind !== 'LINK' && tree.has(path) ? path : []));
+  const ids = git.listFor(['hash-object'], convertible, '\n');
+  const clean = new Set(convertible.filter((path, position) => ids[position] === tree.get(path)));
+  return differing.filter(({ path }) => !clean.has(path)).flatMap(({ path }) => dirtyAt(git, path));
+}
+
+function isBlob(content: Buffer, id: string | undefined): boolean {
+  if (id === undefined) return false;
+  const hash = createHash(id.length === 40 ? 'sha1' : 'sha256');
+  return hash.update(`blob ${content.length}\0`).update(content).digest('hex') === id;
+}
+
+function findingAt(git: Git, path: string, level: Finding['level'], message: string | undefined): Finding[] {
+  return message === undefined ? [] : [{ path: join(git.directory, path), level, message }];
+}
+
+function dirtyAt(git: Git, path: string): Finding[] {
+  return findingAt(git, path, 'DIRTY', 'differs from the commit');
+}
