@@ -33,6 +33,25 @@ test.each([
   expect(notes).toHaveLength(count);
 });
 
+test('profiles check --strict passes a tag that cuts a continued line, with a note whose advice works', async () => {
+  const profile = oneProfile(
+    'vars: { v: false }',
+    'files: [{ path: a, template: t }, { path: b, template: t }]',
+  );
+  const template = 'server \\\n{% if vars.v %}\n  -v \\\n{% endif %}\n  --listen\n';
+  const { code, err } = await slipway([
+    'profiles',
+    'check',
+    writeProfiles(profile, { t: template }),
+    '--strict',
+  ]);
+  expect([code, err.match(/^note: .*?:/gm)]).toEqual([0, ['note: t, line 2:', 'note: t, line 4:']]);
+  const corrected = writeProfiles(profile, { t: template.replaceAll('{%', '{%-') });
+  expect((await slipway(['profiles', 'check', corrected])).err).toBe('');
+  const { out } = await slipway(['profiles', 'render', 'n1', '--profiles', corrected]);
+  expect(out).toContain('| server \\\n  |   --listen\n');
+});
+
 test('profiles check exits with 2 for an invalid or missing file', async () => {
   const file = writeProfiles(oneProfile('defr: a'));
   expect(await slipway(['profiles', 'check', file])).toMatchObject({

@@ -7,6 +7,7 @@ import { clip } from '../../../../shared/text.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { ProfileError } from '../../model/profile.js';
 import type { DataTable } from './data-table.js';
+import { findCutLines } from './liquid/cut-lines.js';
 import { type ParsedTemplate, renderTemplate } from './liquid/engine.js';
 import { describeError, type Finding } from './liquid/errors.js';
 import type { RenderBudget } from './liquid/render-budget.js';
@@ -85,6 +86,12 @@ export class Template {
   /** True if it takes the node's identity as the name of a secret. */
   get selectsSecretByIdentity(): boolean {
     return this.reads('secrets') && /\bsecrets\[\s*identity\s*\]/.test(this.#text);
+  }
+
+  /** The file and line of each tag that leaves an empty line after a backslash. */
+  get cutLines(): string[] {
+    if (this.#parsed === undefined || !this.#text.includes('\\')) return [];
+    return findCutLines(this.#parsed.nodes).map((row) => this.#locate(row));
   }
 
   /** Withholds the node's labels. A check with {@link reads} is not enough, because it misses a computed name. */
