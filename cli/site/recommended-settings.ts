@@ -40,6 +40,12 @@ export const recommendedSettings: readonly RecommendedSetting[] = [
     acceptsAnyValue: true,
   },
   {
+    setting: 'require_newer_commit',
+    value: true,
+    reason: '"slipway apply --yes" refuses a checkout that lacks the commit of the current revision.',
+    acceptsAnyValue: true,
+  },
+  {
     setting: 'features.jwt',
     value: true,
     reason:

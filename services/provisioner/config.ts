@@ -87,6 +87,8 @@ const fields = {
   profiles: path().optional(),
   /** The profiles are the revision that `slipway apply` has published, instead of files. */
   publish: flag().default(false),
+  /** `slipway apply --yes` needs --allow-older, unless its checkout contains the commit of the current revision. */
+  require_newer_commit: flag().default(false),
   /** The directory with the secrets of published profiles. */
   secrets_dir: path().optional(),
   /** The addresses at which nodes reach discovery, for the user data that an admin creates with a context. */

@@ -9,6 +9,7 @@ import { labelSite } from '../../connection/site-label.js';
 import { textOutput } from '../../rollout/follow.js';
 import { leftOutText, noUpdateText } from '../../rollout/left-out.js';
 import { paceOf, unstartedDocument } from '../../rollout/start.js';
+import { commitRefusal, recordCommit } from './commit-order.js';
 import { followChange, type Outcome } from './follow-change.js';
 import { Proposal } from './proposal.js';
 import { prepareReview, type Review, warnAboutReview } from './review.js';
@@ -22,17 +23,21 @@ export async function askAndApply(
   outcomeIfDeclined?: string,
 ): Promise<Outcome> {
   const { flags, terminal } = context;
-  const { proposal, options, selected, booting, broken, leftOut } = review;
+  const { proposal, commits, options, selected, booting, broken, leftOut } = review;
   const { write, view } = textOutput(terminal, (flags.json ?? flags.detach) === true);
   if (!proposal.publishes && !review.plan.updatesEnabled)
     throw new CommandError('updates need node_keys, which is off; use slipway reprovision');
   write(reviewText(review, flags.full === true, view));
   await warnAboutReview(review, context);
   const document = { ...unstartedDocument('update', flags, selected), leftOut, published: false };
+  const refusal = commitRefusal(proposal, commits, flags);
+  if (refusal !== undefined) return { document, error: refusal };
   if (broken.length > 0 && !flags.allowBreaking && proposal.undo === undefined) {
     const message = `nothing was published, because the revision breaks ${count(broken.length, 'configured node')}; correct it, or pass --allow-breaking`;
     return { document, error: new CommandError(message) };
   }
+  // Without a flag, the command changes nothing unless it asks.
+  if ((flags.yes ?? flags.allowOlder) && !flags.dryRun) await recordCommit(proposal, commits, context);
   if (!proposal.publishes && selected.length + booting.length === 0) {
     terminal.err(leftOutText(leftOut));
     write(noUpdateText(leftOut));

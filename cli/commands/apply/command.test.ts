@@ -16,6 +16,7 @@ import { ListProfileInputsResponse } from '../../../shared/gen/slipway/provision
 import { PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import {
+  ListRevisionsResponse,
   PlanCandidateResponse,
   ProposeRevisionResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
@@ -65,6 +66,7 @@ const rolloutWith = (fields: object) => GetRolloutResponse.create({ rollout: { i
 const defaults: Handlers = {
   GetStatus: () => GetStatusResponse.create({ site: 'lab', version: '0.6.0', ready: true }),
   ProposeRevision: () => ProposeRevisionResponse.create(proposal),
+  ListRevisions: () => ListRevisionsResponse.create(),
   GetRevisionFiles: () => ({
     files: {
       profilesFile: 'profiles.yaml',

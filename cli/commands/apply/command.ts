@@ -46,6 +46,7 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
       '--allow-breaking',
       'publish even if configured nodes would be refused, fail or lose their profile',
     )
+    .option('--allow-older', "publish with --yes even if the checkout does not contain the site's commit")
     .option('--full', 'list every file, group, node and path')
     .addHelpText('after', notes);
   addConnectionOptions(addRolloutOptions(addUpdateOptions(command)), 'provisioner', revisionTimeout).action(
@@ -132,8 +133,15 @@ async function propose(
 }
 
 /** Returns the properties that the review adds to the JSON document. */
-function summaryOf({ proposal, files, diff, broken }: Review): object {
+function summaryOf({ proposal, commits, files, diff, broken }: Review): object {
   const { id: revision, currentId: previousRevision, outdatedRollouts } = proposal.response;
-  if (!proposal.publishes) return { revision, previousRevision };
-  return { revision, previousRevision, files, diff, broken, outdatedRollouts };
+  const ids = {
+    revision,
+    previousRevision,
+    commit: proposal.candidate.commit || undefined,
+    previousCommit: commits?.siteCommit,
+    commitOrder: commits?.order,
+  };
+  if (!proposal.publishes) return ids;
+  return { ...ids, files, diff, broken, outdatedRollouts };
 }

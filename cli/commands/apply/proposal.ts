@@ -19,6 +19,8 @@ export interface Candidate {
   readonly bundle: Bundle;
   readonly set: ProfileSet;
   readonly commit: string;
+  /** The directory of the checkout. A stored revision has none. */
+  readonly directory?: string;
 }
 
 export interface Undo {
@@ -61,10 +63,14 @@ export class Proposal {
     this.undo = undo;
   }
 
+  /** True if the candidate has other files than the current revision. */
+  get replaces(): boolean {
+    return this.response.id !== this.response.currentId;
+  }
+
   /** False if the revision is already current and in use. */
   get publishes(): boolean {
-    const { id, currentId, needsPublishing } = this.response;
-    return id !== currentId || needsPublishing;
+    return this.replaces || this.response.needsPublishing;
   }
 
   /** Runs a call that needs the candidate. A member evicts it after a while, and a reconnection can reach another member. */

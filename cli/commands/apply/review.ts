@@ -16,12 +16,14 @@ import { filterOf, hasFilter } from '../../options/node-filter.js';
 import { withNodeProgress } from '../../presentation/text/progress.js';
 import { warnAbout, warnAboutFailuresElsewhere, warnAboutNodes } from '../../rollout/update-warnings.js';
 import { warnOnce } from '../../terminal.js';
+import { type CommitOrder, commitWarning, findCommitOrder } from './commit-order.js';
 import { type Comparison, compareWithCurrent } from './comparison.js';
 import type { Proposal } from './proposal.js';
 import type { ChangePlan, Context } from './runner.js';
 
 export interface Review extends ChangePlan, Comparison {
   readonly proposal: Proposal;
+  readonly commits: CommitOrder | undefined;
   readonly options: ChangeOptions;
   readonly status: GetStatusResponse;
   readonly addresses: readonly string[];
@@ -44,6 +46,7 @@ export async function prepareReview(
   const { flags, provisioner, terminal, runner } = context;
   await checkFilters(proposal, context);
   for (const warning of proposal.response.warnings) warnOnce(terminal, printable(warning));
+  const commits = await findCommitOrder(proposal, context);
   const planned = await withNodeProgress(terminal, 'Planning', (report) =>
     runner.plan(proposal, options, report),
   );
@@ -62,6 +65,7 @@ export async function prepareReview(
     ...planned,
     ...comparison,
     proposal,
+    commits,
     options,
     status,
     addresses: provisioner.target.addresses,
@@ -74,8 +78,10 @@ export async function prepareReview(
   };
 }
 
-/** Prints a warning for each risk of the update. */
+/** Prints a warning for each risk of the change. */
 export async function warnAboutReview(review: Review, { provisioner, terminal }: Context): Promise<void> {
+  const warning = commitWarning(review.proposal, review.commits);
+  if (warning !== undefined) warnOnce(terminal, warning);
   const { nodes, updatesEnabled } = review.plan;
   if (!updatesEnabled) return;
   const selected = new Set(review.selected);

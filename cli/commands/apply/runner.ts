@@ -20,6 +20,7 @@ export interface Flags extends RolloutFlags {
   readonly undo?: string;
   readonly undoOnFailure?: true;
   readonly allowBreaking?: true;
+  readonly allowOlder?: true;
   readonly full?: true;
 }
 

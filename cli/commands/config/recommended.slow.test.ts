@@ -18,7 +18,14 @@ test('config check lists the recommended settings that a site lacks, except guar
     out: expect.stringMatching(/^ok: .*\n {2}empty_store: closed\n {4}An empty store /s),
     err: '',
   });
-  expect(await lacking()).toEqual(['publish', 'node_keys', 'empty_store', 'backup_within', 'features.jwt']);
-  appendFileSync(join(site, 'provisioner.yaml'), 'backup_within: 0s\n');
+  expect(await lacking()).toEqual([
+    'publish',
+    'node_keys',
+    'empty_store',
+    'backup_within',
+    'require_newer_commit',
+    'features.jwt',
+  ]);
+  appendFileSync(join(site, 'provisioner.yaml'), 'backup_within: 0s\nrequire_newer_commit: false\n');
   expect(await lacking({ SLIPWAY_EMPTY_STORE: 'open' })).toEqual(['publish', 'node_keys', 'features.jwt']);
 });

@@ -30,6 +30,7 @@ test.each([[], ['--compose'], ['--kubernetes']])(
       node_keys: 'required',
       empty_store: 'closed',
       backup_within: 2 * 86_400_000,
+      require_newer_commit: true,
       features: { jwt: true, ed25519: false, files: true },
     });
     expect(await slipway(['config', 'check', 'provisioner', file])).toEqual({

@@ -56,6 +56,7 @@ const publishSchema = idSchema.extend({
   base: z.string(),
   commit: commitArgument,
   isUndo: z.boolean(),
+  commitOnly: z.boolean().optional(),
   stopRollouts: choices(z.guid('is not the ID of a rollout').toLowerCase(), 100),
 });
 
@@ -111,9 +112,14 @@ export function revisionService(publishing: Publishing | undefined, log: Logger)
         );
         return { plan: toWirePlan(page, {}), broken };
       })(call, callback),
-    publishRevision: handler(publishSchema, async ({ publisher }, request, context) => ({
-      lateMembers: await publisher.publish(request, storableText(callerOf(context), 255), context.signal),
-    })),
+    publishRevision: handler(publishSchema, async ({ publisher }, request, context) => {
+      if (request.commitOnly) {
+        await publisher.recordCommit(request);
+        return { lateMembers: [] };
+      }
+      const by = storableText(callerOf(context), 255);
+      return { lateMembers: await publisher.publish(request, by, context.signal) };
+    }),
   };
   return served(RevisionServiceService, implementation);
 }

@@ -58,6 +58,7 @@ export const settingEffects: Effects<ProvisionerConfig> = {
 
   backoff_max: 'NONE',
   backup_within: 'NONE',
+  require_newer_commit: 'NONE',
   ca_statements: 'NONE',
   cluster: 'NONE',
   confirm_timeout: 'NONE',

@@ -60,7 +60,11 @@ export async function openPublishedProfiles(
   const memberName = config.member?.name;
   const startPublishing = ({ provisioner, ...others }: PublishingParts): Publishing => {
     const parts = { ...provisioner, ...others, ...common, profiles };
-    const publisher = new Publisher({ ...parts, memberName });
+    const publisher = new Publisher({
+      ...parts,
+      memberName,
+      requireNewerCommit: config.require_newer_commit,
+    });
     const changes = new Changes({
       ...parts,
       store: new ChangeStore(keyedStore),

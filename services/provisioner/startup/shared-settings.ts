@@ -29,6 +29,7 @@ const plainSettings = [
   'node_keys',
   'empty_store',
   'backup_within',
+  'require_newer_commit',
   'server_jwt_validity',
   'upgrades_repository',
   'upgrades_optional',

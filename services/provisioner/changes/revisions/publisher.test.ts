@@ -40,6 +40,7 @@ async function open() {
   const publisher = new Publisher({
     ...parts,
     profiles,
+    requireNewerCommit: false,
     planner: {} as never,
     plannerFor: () => ({}) as never,
     rolloutSite: { store: { list: async () => [] }, clock: parts.clock } as never,
@@ -107,6 +108,20 @@ test('refuses a proposal if another revision was published during its review', a
   await site.publish(await site.propose('refuse: b'));
   await expect(site.publish(reviewed)).rejects.toMatchObject({ reason: 'REVISION_CHANGED' });
   expect(await site.publications()).toHaveLength(1);
+});
+
+test('records another commit for the current revision, which outdates a review in progress', async () => {
+  const site = await open();
+  await site.publish(await site.propose('refuse: a'), { commit: 'aaaaaaa' });
+  const late = await site.propose('refuse: b');
+  const same = await site.propose('refuse: a');
+  const outdated = { reason: 'REVISION_CHANGED' };
+  await expect(site.publisher.recordCommit({ ...late, commit: 'bbbbbbb' })).rejects.toMatchObject(outdated);
+  await site.publisher.recordCommit({ ...same, commit: 'ccccccc' });
+  await expect(site.publish(late)).rejects.toMatchObject(outdated);
+  await expect(site.publisher.recordCommit({ ...same, commit: 'ddddddd' })).rejects.toMatchObject(outdated);
+  expect(await site.publications()).toMatchObject([{ id: same.id, commit: 'ccccccc' }]);
+  expect(site.events.of('PROFILES_PUBLISHED')).toHaveLength(1);
 });
 
 test('leaves no trace of the loser of two concurrent publications', async () => {

@@ -28,6 +28,7 @@ export interface PublisherOptions extends CandidateSite {
   readonly secretsDirectory: string | undefined;
   /** Undefined outside a cluster. */
   readonly memberName: string | undefined;
+  readonly requireNewerCommit: boolean;
   readonly peers: Pick<PeerSettings, 'describeObstacles' | 'differingMembers'>;
   /** Sends a candidate to the other members, so that each can plan its own nodes. Never rejects. */
   readonly offer?: (bundle: Bundle, signal: AbortSignal) => Promise<void>;
@@ -47,6 +48,7 @@ export interface Proposal {
   readonly warnings: string[];
   readonly outdatedRollouts: string[];
   readonly needsPublishing: boolean;
+  readonly requireNewerCommit: boolean;
 }
 
 interface LoadedCandidate {
@@ -85,7 +87,7 @@ export class Publisher {
 
   /** Stores nothing. @throws ConfigError if the profiles are invalid */
   async propose(bundle: Bundle, signal: AbortSignal): Promise<Proposal> {
-    const { store, offer, memberName } = this.#options;
+    const { store, offer, memberName, requireNewerCommit } = this.#options;
     await this.#checkMembers();
     // Loading refreshes the revision in use. The candidate is compared with that, so it must not be older than `history`.
     const history = await store.history();
@@ -110,6 +112,7 @@ export class Publisher {
       warnings,
       outdatedRollouts: rollouts.outdated,
       needsPublishing: !this.isInUse(currentId) || currentId === '' || this.#isRestored(history),
+      requireNewerCommit,
     };
   }
 
@@ -185,6 +188,14 @@ export class Publisher {
     throw revisionChanged(await store.history());
   }
 
+  /** Records that another commit has the files of the current revision. Reviews in progress become outdated. */
+  async recordCommit({ id, base, commit }: Pick<PublishRequest, 'id' | 'base' | 'commit'>): Promise<void> {
+    const { store } = this.#options;
+    const history = await store.history();
+    if (history.version !== base || history.publications[0]?.id !== id) throw revisionChanged(history);
+    if (!(await store.setCommit(history, commit))) throw revisionChanged(await store.history());
+  }
+
   /** Returns what it takes to make a revision current and usable. CONFIRMED follows a restore. */
   async publicationOf(history: History, id: string): Promise<'NEW' | 'CONFIRMED' | 'NONE'> {
     if (history.publications[0]?.id !== id) return 'NEW';
@@ -238,8 +249,9 @@ export class Publisher {
 
 /** Returns the error for a publication whose review is outdated. */
 export function revisionChanged({ publications: [latest] }: History): ControlError {
+  const commit = latest?.commit ? `, with commit ${latest.commit.slice(0, 12)}` : '';
   const what = latest
-    ? `revision ${shortRevision(latest.id)} of ${latest.by} is now current`
+    ? `revision ${shortRevision(latest.id)} of ${latest.by} is now current${commit}`
     : 'the store was replaced';
   const message = `nothing was published, because the site has changed since the comparison: ${what}; merge that change if you lack it, and apply again`;
   return new ControlError('CONTENDED', 'REVISION_CHANGED', message);

@@ -13,6 +13,7 @@ const publicationSchema = z.object({
   by: z.string(),
   /** Unix milliseconds. */
   at: z.number(),
+  /** The latest commit that was applied with these files while they were current. */
   commit: z.string(),
   isUndo: z.boolean(),
   /** Counts the site's publications, from 1. */
@@ -108,6 +109,12 @@ export class RevisionStore {
   /** Records that the current revision is still wanted under this log. Returns false if `base` is outdated. */
   confirm(base: History, logId: string): Promise<boolean> {
     return this.#write(base, base.publications, logId);
+  }
+
+  /** Replaces the commit of the current revision. Returns false if `base` is outdated. */
+  setCommit(base: History, commit: string): Promise<boolean> {
+    const publications = base.publications.map((each, index) => (index === 0 ? { ...each, commit } : each));
+    return this.#write(base, publications, base.logId);
   }
 
   /** Deletes the chunks of dropped revisions, and of publications that lost or were interrupted. */

@@ -63,7 +63,7 @@ export interface Revision {
   publishedAt:
     | Date
     | undefined;
-  /** As in PublishRevisionRequest. */
+  /** As in PublishRevisionRequest. A request with `commit_only` replaces it. */
   commit: string;
   /** The ID of the change that published it. Not set by older provisioners. */
   change?:
@@ -138,6 +138,11 @@ export interface ProposeRevisionResponse {
    * same files again corrects both.
    */
   needsPublishing: boolean;
+  /**
+   * The setting `require_newer_commit`. The caller enforces it, because the provisioner has no git history. Not set by
+   * older provisioners, which also ignore `commit_only`.
+   */
+  requireNewerCommit?: boolean | undefined;
 }
 
 /** The request for PlanCandidate. */
@@ -187,6 +192,8 @@ export interface PublishRevisionRequest {
   stopRollouts: string[];
   /** True if the caller goes back to an earlier revision. A failed rollout then does not advise an undo. */
   isUndo: boolean;
+  /** Only replaces the commit of the current revision, and emits no event. `id` must be that revision. */
+  commitOnly?: boolean | undefined;
 }
 
 /** The result of PublishRevision. */
@@ -732,7 +739,15 @@ export const ProposeRevisionRequest: MessageFns<ProposeRevisionRequest> = {
 };
 
 function createBaseProposeRevisionResponse(): ProposeRevisionResponse {
-  return { id: "", currentId: "", base: "", warnings: [], outdatedRollouts: [], needsPublishing: false };
+  return {
+    id: "",
+    currentId: "",
+    base: "",
+    warnings: [],
+    outdatedRollouts: [],
+    needsPublishing: false,
+    requireNewerCommit: undefined,
+  };
 }
 
 export const ProposeRevisionResponse: MessageFns<ProposeRevisionResponse> = {
@@ -754,6 +769,9 @@ export const ProposeRevisionResponse: MessageFns<ProposeRevisionResponse> = {
     }
     if (message.needsPublishing !== undefined && message.needsPublishing !== false) {
       writer.uint32(48).bool(message.needsPublishing);
+    }
+    if (message.requireNewerCommit !== undefined) {
+      writer.uint32(56).bool(message.requireNewerCommit);
     }
     return writer;
   },
@@ -819,6 +837,14 @@ export const ProposeRevisionResponse: MessageFns<ProposeRevisionResponse> = {
             message.needsPublishing = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.requireNewerCommit = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -842,6 +868,7 @@ export const ProposeRevisionResponse: MessageFns<ProposeRevisionResponse> = {
     message.warnings = object.warnings?.map((e) => e) || [];
     message.outdatedRollouts = object.outdatedRollouts?.map((e) => e) || [];
     message.needsPublishing = object.needsPublishing ?? false;
+    message.requireNewerCommit = object.requireNewerCommit ?? undefined;
     return message;
   },
 };
@@ -1086,7 +1113,7 @@ export const BrokenNode: MessageFns<BrokenNode> = {
 };
 
 function createBasePublishRevisionRequest(): PublishRevisionRequest {
-  return { id: "", base: "", commit: "", stopRollouts: [], isUndo: false };
+  return { id: "", base: "", commit: "", stopRollouts: [], isUndo: false, commitOnly: undefined };
 }
 
 export const PublishRevisionRequest: MessageFns<PublishRevisionRequest> = {
@@ -1105,6 +1132,9 @@ export const PublishRevisionRequest: MessageFns<PublishRevisionRequest> = {
     }
     if (message.isUndo !== undefined && message.isUndo !== false) {
       writer.uint32(40).bool(message.isUndo);
+    }
+    if (message.commitOnly !== undefined) {
+      writer.uint32(48).bool(message.commitOnly);
     }
     return writer;
   },
@@ -1162,6 +1192,14 @@ export const PublishRevisionRequest: MessageFns<PublishRevisionRequest> = {
             message.isUndo = reader.bool();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.commitOnly = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1184,6 +1222,7 @@ export const PublishRevisionRequest: MessageFns<PublishRevisionRequest> = {
     message.commit = object.commit ?? "";
     message.stopRollouts = object.stopRollouts?.map((e) => e) || [];
     message.isUndo = object.isUndo ?? false;
+    message.commitOnly = object.commitOnly ?? undefined;
     return message;
   },
 };

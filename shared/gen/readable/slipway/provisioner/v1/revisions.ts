@@ -45,7 +45,7 @@ export interface Revision {
   publishedAt?:
     | Date
     | undefined;
-  /** As in PublishRevisionRequest. */
+  /** As in PublishRevisionRequest. A request with `commit_only` replaces it. */
   commit: string;
   /** The ID of the change that published it. Not set by older provisioners. */
   change?:
@@ -120,6 +120,11 @@ export interface ProposeRevisionResponse {
    * same files again corrects both.
    */
   needsPublishing: boolean;
+  /**
+   * The setting `require_newer_commit`. The caller enforces it, because the provisioner has no git history. Not set by
+   * older provisioners, which also ignore `commit_only`.
+   */
+  requireNewerCommit?: boolean | undefined;
 }
 
 /** The request for PlanCandidate. */
@@ -169,6 +174,8 @@ export interface PublishRevisionRequest {
   stopRollouts: string[];
   /** True if the caller goes back to an earlier revision. A failed rollout then does not advise an undo. */
   isUndo: boolean;
+  /** Only replaces the commit of the current revision, and emits no event. `id` must be that revision. */
+  commitOnly?: boolean | undefined;
 }
 
 /** The result of PublishRevision. */

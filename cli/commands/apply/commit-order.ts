@@ -1,0 +1,114 @@
+// Keeps an older commit from replacing a newer one by accident.
+
+import { RevisionServiceService as revisions } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { CommandError } from '../../command-error.js';
+import { shortCommit } from '../../presentation/describe/revisions.js';
+import { type Ancestry, ancestryOf } from '../../site/git/ancestry.js';
+import { Git, GitError } from '../../site/git/run.js';
+import type { Proposal } from './proposal.js';
+import type { Context, Flags } from './runner.js';
+
+export interface CommitOrder {
+  readonly siteCommit: string;
+  /** NO_COMMIT means that git names no commit for the checkout, or cannot read its history. */
+  readonly order: Ancestry | 'NO_COMMIT';
+}
+
+const dirtySuffix = /-dirty$/;
+
+/**
+ * Returns undefined if the site has no commit, or if the candidate is a stored revision. A publication after the proposal
+ * makes the proposal's base outdated, so the result holds for the revision that is actually replaced.
+ *
+ * @throws CommandError
+ */
+export async function findCommitOrder(
+  { candidate: { directory, commit }, response }: Proposal,
+  { provisioner, terminal }: Context,
+): Promise<CommitOrder | undefined> {
+  if (directory === undefined || response.currentId === '') return undefined;
+  const { revisions: history } = await provisioner.call(revisions.listRevisions, {});
+  // A revision without a commit must not open the way for an older one.
+  const latest = commit === '' ? history[0] : history.find((each) => each.commit !== '' && !each.undoneBy);
+  const siteCommit = latest?.commit ?? '';
+  if (siteCommit === '') return undefined;
+  if (commit === '') return { siteCommit, order: 'NO_COMMIT' };
+  try {
+    return {
+      siteCommit,
+      order: ancestryOf(new Git(directory, terminal.env), hashOf(commit), hashOf(siteCommit)),
+    };
+  } catch (error) {
+    if (!(error instanceof GitError)) throw error;
+    terminal.err(`warning: ${printable(error.message)}\n`);
+    return { siteCommit, order: 'NO_COMMIT' };
+  }
+}
+
+/** Returns the warning about the order, with its remedy, if there is one. */
+export function commitWarning(proposal: Proposal, commits: CommitOrder | undefined): string | undefined {
+  if (commits === undefined) return undefined;
+  const { commit } = proposal.candidate;
+  const own = `commit ${shortCommit(hashOf(commit))}`;
+  const site = `the site's commit ${printable(shortCommit(hashOf(commits.siteCommit)))}`;
+  const ifReplaced = 'If a squash or a rebase has replaced it, apply once with --allow-older';
+  switch (commits.order) {
+    case 'SAME':
+    case 'NEWER': {
+      const losesEdits = dirtySuffix.test(commits.siteCommit) && !dirtySuffix.test(commit);
+      if (!losesEdits || !proposal.replaces) return undefined;
+      return `the site's files differ from ${site}, and edits that were not committed since are lost; "slipway profiles export DIR" saves them`;
+    }
+    case 'OLDER':
+      return `${own} is older than ${site}; apply the newest commit instead, or use --undo to go back`;
+    case 'DIVERGED':
+      return `${own} does not contain ${site}, because their histories have diverged; merge that commit. ${ifReplaced}`;
+    case 'UNKNOWN':
+      return `this clone does not have ${site}, which may be newer or not pushed; run "git pull". ${ifReplaced}`;
+    case 'SHALLOW':
+      return `this shallow clone cannot tell whether ${own} contains ${site}; run "git fetch --unshallow"`;
+    case 'NO_COMMIT':
+      return `the files cannot be compared with ${site}, and may be older; apply from a clone that git can read`;
+  }
+}
+
+/** Returns an error if the site does not let the proposal replace its revision without a question. */
+export function commitRefusal(
+  proposal: Proposal,
+  commits: CommitOrder | undefined,
+  flags: Flags,
+): CommandError | undefined {
+  const isGuarded = proposal.response.requireNewerCommit === true && flags.yes === true;
+  if (!isGuarded || !proposal.replaces || isAccepted(commits, flags)) return undefined;
+  return new CommandError(
+    "nothing was published, because the checkout is not known to contain the site's commit, and the site has require_newer_commit; follow the warning above, or pass --allow-older",
+  );
+}
+
+/**
+ * Makes the candidate's commit the site's, if its files are those of the current revision. Otherwise the late job of a
+ * commit that has been reverted would count as newer.
+ *
+ * @throws CommandError
+ */
+export async function recordCommit(
+  { publishes, response, candidate: { directory, commit } }: Proposal,
+  commits: CommitOrder | undefined,
+  { flags, provisioner }: Context,
+): Promise<void> {
+  const { id, base, requireNewerCommit } = response;
+  const isSupported = requireNewerCommit !== undefined;
+  if (publishes || !isSupported || directory === undefined || commit === '') return;
+  if (commit === commits?.siteCommit || !isAccepted(commits, flags)) return;
+  const request = { id, base, commit, commitOnly: true, isUndo: false, stopRollouts: [] };
+  await provisioner.call(revisions.publishRevision, request);
+}
+
+function isAccepted(commits: CommitOrder | undefined, { allowOlder }: Flags): boolean {
+  return allowOlder === true || commits === undefined || ['SAME', 'NEWER'].includes(commits.order);
+}
+
+function hashOf(commit: string): string {
+  return commit.replace(dirtySuffix, '');
+}
