@@ -40,7 +40,7 @@ export class UsageError extends Error {
 }
 
 export const usage = `usage: slipway demo [--nodes N] [--helper COMMAND] [--keep] [--insecure] [--ui [--port N] [--no-open]]
-       slipway demo --profiles PATH [--identity NAME]... [--keep] [--ui [--port N] [--no-open]]
+       slipway demo --profiles PATH [--identity NAME]... [--allow-deferred] [--keep] [--ui [--port N] [--no-open]]
        npm run demo -- [the same flags]
 
 Starts discovery, the provisioner and simulated nodes on loopback, and shows progress until every node is
@@ -63,6 +63,7 @@ temporary directory. Also with --ui, it exits with 1 unless every node was confi
 
   --profiles PATH     a profiles file, or the directory that has profiles.yaml
   --identity NAME     start this node; repeatable, up to 1000 (default: one for each row of the data file)
+  --allow-deferred    also accept a node that its profile defers, such as a frozen one
   --label NAME=VALUE, --fact NAME=VALUE, --extension NAME=VALUE
                       give every node a label, a fact or a token extension; repeatable
   --labels FILE, --facts FILE, --extensions FILE
@@ -101,7 +102,16 @@ const conflicts = {
   insecure: 'because secrets and managed nodes need TLS and node keys',
 } as const;
 
-const rehearsalFlags = ['identity', 'label', 'labels', 'fact', 'facts', 'extension', 'extensions'] as const;
+const rehearsalFlags = [
+  'identity',
+  'allow-deferred',
+  'label',
+  'labels',
+  'fact',
+  'facts',
+  'extension',
+  'extensions',
+] as const;
 
 function rehearsalOptions(values: ReturnType<typeof read>): Pick<DemoOptions, 'rehearsal'> {
   const { profiles, identity: identities = [], labels, facts, extensions } = values;
@@ -118,6 +128,7 @@ function rehearsalOptions(values: ReturnType<typeof read>): Pick<DemoOptions, 'r
   const rehearsal = {
     profiles,
     identities,
+    ...(values['allow-deferred'] && { allowsDeferred: true }),
     label: pairsOf('label', values.label),
     fact: pairsOf('fact', values.fact),
     extension: pairsOf('extension', values.extension),
@@ -165,6 +176,7 @@ function read(args: readonly string[]) {
         'no-open': { type: 'boolean', default: false },
         profiles: { type: 'string' },
         identity: { type: 'string', multiple: true },
+        'allow-deferred': { type: 'boolean' },
         label: { type: 'string', multiple: true },
         labels: { type: 'string' },
         fact: { type: 'string', multiple: true },

@@ -16,7 +16,7 @@ import { readProgress } from './progress.js';
 import { brokenNodeLines } from './rehearsal/broken-profiles.js';
 import { type Rehearsal, type RehearsalOptions, readFleet, readRehearsal } from './rehearsal/inputs.js';
 import { reportLines } from './rehearsal/report.js';
-import { followNodes } from './rehearsal/results.js';
+import { followNodes, isDeferredByProfile } from './rehearsal/results.js';
 import { startNodes, startSite, withoutSettings } from './rehearsal/site.js';
 
 const callTimeoutMs = 60_000;
@@ -47,7 +47,7 @@ export async function loadRehearsal(options: RehearsalOptions): Promise<Rehearsa
 /**
  * Starts the stack and the nodes, and prints the report. With `ui`, it then serves the dashboard until the signal is aborted.
  *
- * @returns true if every node was confirmed
+ * @returns true if every node was confirmed, or was deferred and may be
  * @throws ServiceEndedError, CommandError, SlipwayError
  */
 export async function rehearse(
@@ -69,7 +69,7 @@ export async function rehearse(
 }
 
 async function provisionNodes(stack: Stack, rehearsal: Rehearsal, signal: AbortSignal): Promise<boolean> {
-  const { nodes, set } = rehearsal;
+  const { nodes, fleet } = rehearsal;
   const display = new ProgressDisplay(process.stdout, nodes.length);
   const start = performance.now();
   const showProgress = async (isLast = false) => {
@@ -81,9 +81,11 @@ async function provisionNodes(stack: Stack, rehearsal: Rehearsal, signal: AbortS
   const following = followNodes(nodes, { stack, client, stallTimeoutMs, onPoll: showProgress, signal });
   const results = await following.finally(() => client.close());
   await showProgress(true);
-  const lines = reportLines(results, set, (performance.now() - start) / 1000);
+  const lines = reportLines(results, rehearsal, (performance.now() - start) / 1000);
   process.stdout.write(`${lines.join('\n')}\n`);
-  return results.every(({ kind }) => kind === 'CONFIRMED');
+  return results.every(
+    (each) => each.kind === 'CONFIRMED' || (fleet.allowsDeferred && isDeferredByProfile(each)),
+  );
 }
 
 function printErrors(lines: readonly string[]): void {

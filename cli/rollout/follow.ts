@@ -39,6 +39,10 @@ export interface FollowOptions {
   readonly extra?: object;
 }
 
+export interface EndFlags {
+  readonly allowAbsent?: true;
+}
+
 interface UndoDecision {
   /** Omits the advice, which applies only while the rollout's content is served. */
   readonly isUndone?: boolean;
@@ -49,6 +53,7 @@ interface UndoDecision {
 /** The result of --json. */
 export type RolloutDocument = Readonly<Record<string, unknown>> & { readonly results?: readonly object[] };
 
+export const allowAbsentHelp = 'exit with 0 even if nodes are absent, such as those that are switched off';
 export const pollIntervalMs = 200;
 /** After this long without progress, the report prints the reason for the wait. */
 const stalledMs = 5_000;
@@ -215,15 +220,20 @@ export async function showSummary(
  * @param before the rollout when this command started or resumed it
  * @throws SilentExitError if the rollout stopped, or a node has not succeeded or been skipped since `before`
  */
-export function checkEnd(rollout: Rollout, before = Rollout.create()): void {
-  const error = endErrorOf(rollout, before);
+export function checkEnd(rollout: Rollout, flags: EndFlags, before = Rollout.create()): void {
+  const error = endErrorOf(rollout, flags, before);
   if (error !== undefined) throw error;
 }
 
 /** Returns the error that {@link checkEnd} throws. */
-export function endErrorOf(rollout: Rollout, before = Rollout.create()): SilentExitError | undefined {
+export function endErrorOf(
+  rollout: Rollout,
+  { allowAbsent }: EndFlags,
+  before = Rollout.create(),
+): SilentExitError | undefined {
   if (unreachableReasons.includes(rollout.stopReason)) return new SilentExitError(exitCodes.unreachable);
-  const hasFailures = rollout.failed > before.failed || rollout.unfinished > before.unfinished;
+  const unfinishedIn = ({ unfinished, absent = 0 }: Rollout) => unfinished - (allowAbsent ? absent : 0);
+  const hasFailures = rollout.failed > before.failed || unfinishedIn(rollout) > unfinishedIn(before);
   if (hasFailures || rollout.state === RolloutState.STOPPED) return new SilentExitError(exitCodes.failed);
   return undefined;
 }

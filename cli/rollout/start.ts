@@ -43,8 +43,10 @@ import type { View } from '../presentation/text/view.js';
 import type { Terminal } from '../terminal.js';
 import { parseBatchSize } from './batch-size.js';
 import {
+  allowAbsentHelp,
   type Call,
   checkEnd,
+  type EndFlags,
   follow,
   interruptOf,
   printDetached,
@@ -59,7 +61,7 @@ import { warnAboutFilteredChanges } from './update-warnings.js';
 
 export type Provisioner = Connection<ProvisionerServiceService>;
 
-export interface RolloutFlags extends ConnectionOptions, FilterOptions {
+export interface RolloutFlags extends ConnectionOptions, FilterOptions, EndFlags {
   readonly all?: true;
   readonly from?: string;
   readonly batch?: BatchSize;
@@ -118,6 +120,7 @@ export function addRolloutOptions(command: Command): Command {
       `count a node as failed if it takes longer, or as absent if it has not checked in (default: ${defaults.wait})`,
       parseTimeout,
     )
+    .option('--allow-absent', allowAbsentHelp)
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--dry-run', 'show what would happen, and change nothing')
     .option('--detach', "print the rollout's ID and return at once")
@@ -136,10 +139,10 @@ export function addUpdateOptions(command: Command): Command {
 
 /** Returns true if the flags ask for more than one request without waiting. */
 export function hasRolloutFlags(flags: RolloutFlags): boolean {
-  const { all, from, batch, maxFailures, wait, dryRun, detach } = flags;
+  const { all, from, batch, maxFailures, wait, allowAbsent, dryRun, detach } = flags;
   return (
     hasFilter(flags) ||
-    [all, from, batch, maxFailures, wait, dryRun, detach].some((value) => value !== undefined)
+    [all, from, batch, maxFailures, wait, allowAbsent, dryRun, detach].some((value) => value !== undefined)
   );
 }
 
@@ -282,7 +285,7 @@ async function roll(
   if (flags.detach && !interrupt.aborted) return printDetached(rollout, json, terminal);
   write(startedText(rollout.id));
   const report = await follow(call, rollout, { json, interrupt, args, connection: flags, extra }, terminal);
-  checkEnd(report.rollout);
+  checkEnd(report.rollout, flags);
   const refused = report.results.find(({ result, reason }) => result === 'SKIPPED' && reason !== 'UNCHANGED');
   if (isOneUpdate && refused) throw new CommandError(refused.message);
 }

@@ -170,6 +170,28 @@ test(
   },
 );
 
+test.each([
+  { names: ['held'], flags: [], code: 1, text: 'note: --allow-deferred accepts' },
+  {
+    names: ['held', 'other'],
+    flags: ['--allow-deferred'],
+    code: 1,
+    text: 'other.example.net: no profile matches',
+  },
+  { names: ['held'], flags: ['--allow-deferred'], code: 0, text: 'deferred by the profile held: audit' },
+])(
+  'exits with $code for the nodes $names with the flags $flags',
+  extended,
+  async ({ names, flags, code, text }) => {
+    const workspace = new Workspace({
+      'profiles.yaml': 'profiles: [{ name: held, match: { identity: "held.*" }, defer: audit }]',
+    });
+    const demo = workspace.rehearse([...identityFlags(...names), ...flags]);
+    expect(await demo.exited, demo.output).toBe(code);
+    expect(demo.output).toContain(text);
+  },
+);
+
 test('with --keep, runs on after a failure, and escapes the names in its report', extended, async () => {
   const workspace = new Workspace({
     'profiles.yaml': 'profiles: [{ name: "off\\u202e", match: { identity: "*" }, shutdown: retired }]',

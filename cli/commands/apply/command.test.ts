@@ -460,3 +460,15 @@ describe('with the released RPCs', () => {
     );
   });
 });
+
+it.each([
+  [{ unfinished: 1, absent: 1 }, [], 1],
+  [{ unfinished: 1, absent: 1 }, ['--allow-absent'], 0],
+  [{ unfinished: 2, absent: 1 }, ['--allow-absent'], 1],
+  [{ unfinished: 1, absent: 1, failed: 1 }, ['--allow-absent'], 1],
+  [{ unfinished: 1, absent: 1, state: RolloutState.STOPPED }, ['--allow-absent'], 1],
+])('after a rollout with %j, the flags %j give the exit code %d', async (counts, flags, code) => {
+  const { apply, run } = setUp({ GetRollout: () => rolloutWith({ ...finished, nodes: 2, ...counts }) });
+  expect((await apply(['--yes', ...flags])).code).toBe(code);
+  expect((await run(['rollout', 'show', 'r1', '--follow', ...flags])).code).toBe(code);
+});

@@ -85,12 +85,12 @@ async function followRollout(change: Change, interrupt: AbortSignal, context: Co
   if (report.isInterrupted && undoneBy === '' && report.rollout.failed === 0)
     for (const line of currentNote(change, flags)) writerOf(context)(`${line}\n`);
   const document = { ...summary, undoneBy: undoneBy || undefined, undoDeclined: undoDeclined || undefined };
-  if (undoneBy === '' && undoDeclined === '') return { document, error: endErrorOf(report.rollout) };
+  if (undoneBy === '' && undoDeclined === '') return { document, error: endErrorOf(report.rollout, flags) };
 
   const error = new SilentExitError(exitCodes.failed);
   if (undoneBy === '') return { document, error };
   writerOf(context)(`Change ${shortChange(undoneBy)} undoes change ${shortChange(change.id)}.\n`);
-  if (!change.undoOnFailure) return { document, error: endErrorOf(report.rollout) };
+  if (!change.undoOnFailure) return { document, error: endErrorOf(report.rollout, flags) };
   try {
     return { document: { ...document, undo: await followUndo(undoneBy, interrupt, context) }, error };
   } catch (cause) {

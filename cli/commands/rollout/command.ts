@@ -14,8 +14,10 @@ import { table } from '../../presentation/text/table.js';
 import { formatClock } from '../../presentation/text/time.js';
 import { viewOf } from '../../presentation/text/view.js';
 import {
+  allowAbsentHelp,
   type Call,
   checkEnd,
+  type EndFlags,
   follow,
   interruptOf,
   printDetached,
@@ -24,7 +26,7 @@ import {
 } from '../../rollout/follow.js';
 import type { Terminal } from '../../terminal.js';
 
-interface Options extends ConnectionOptions {
+interface Options extends ConnectionOptions, EndFlags {
   readonly json?: true;
   readonly follow?: true;
   readonly detach?: true;
@@ -47,15 +49,13 @@ export function defineRollout(command: Command, terminal: Terminal): void {
     });
   };
   define('list', 'List running and recent rollouts (the default)', list);
-  define('show <ID>', "Show a rollout's progress, and the nodes that did not succeed", show).option(
-    '-f, --follow',
-    'wait until the rollout ends; Ctrl-C leaves it running',
-  );
+  define('show <ID>', "Show a rollout's progress, and the nodes that did not succeed", show)
+    .option('-f, --follow', 'wait until the rollout ends; Ctrl-C leaves it running')
+    .option('--allow-absent', allowAbsentHelp);
   define('stop <ID>', 'Stop a rollout, or cancel the updates that its absent nodes have missed', stop);
-  define('resume <ID>', 'Continue a stopped rollout with its untouched nodes', resume).option(
-    '--detach',
-    'return at once',
-  );
+  define('resume <ID>', 'Continue a stopped rollout with its untouched nodes', resume)
+    .option('--detach', 'return at once')
+    .option('--allow-absent', allowAbsentHelp);
 }
 
 const list: Action = async (call, _id, { json }, terminal) => {
@@ -87,7 +87,7 @@ const show: Action = async (call, id, options, terminal) => {
     { json: options.json, once: !options.follow, connection: options },
     terminal,
   );
-  if (options.follow) checkEnd(report.rollout);
+  if (options.follow) checkEnd(report.rollout, options);
 };
 
 const stop: Action = async (call, id, options, terminal) => {
@@ -102,6 +102,7 @@ const resume: Action = async (call, id, options, terminal) => {
   if (detach && !interrupt.aborted) return printDetached(rollout, json, terminal);
   checkEnd(
     (await follow(call, rollout, { json, interrupt, connection: options }, terminal)).rollout,
+    options,
     rollout,
   );
 };

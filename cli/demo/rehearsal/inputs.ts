@@ -26,6 +26,8 @@ export interface RehearsalOptions extends Omit<NodeOptions, 'tpm' | 'tpmCertifie
   readonly profiles: string;
   /** If it is empty, the data file's rows are the nodes. */
   readonly identities: readonly string[];
+  /** A node that its profile defers does not fail the rehearsal. */
+  readonly allowsDeferred?: boolean;
 }
 
 type JsonObject = Readonly<Record<string, unknown>>;
@@ -36,6 +38,7 @@ export interface Fleet {
   readonly labels: Readonly<Record<string, string>>;
   readonly facts: JsonObject;
   readonly extensions: JsonObject;
+  readonly allowsDeferred: boolean;
 }
 
 export interface RehearsedNode extends Machine {
@@ -68,7 +71,8 @@ export async function readFleet(
     throw new UsageError(`the extensions are too large; the limit is ${maxExtensionsBytes} bytes`);
   if (Object.keys(extensions).some((name) => name.startsWith('slipway_')))
     throw new UsageError("an extension cannot start with slipway_, because the demo sets its token's limits");
-  return { identities, labels, facts: JSON.parse(inventory.factsJson), extensions };
+  const { allowsDeferred = false } = options;
+  return { identities, labels, facts: JSON.parse(inventory.factsJson), extensions, allowsDeferred };
 }
 
 /** @throws ConfigError if the profiles are invalid; UsageError */

@@ -9,8 +9,8 @@ import { isWithin } from '../../../shared/model/file-rules.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { joinLines } from '../../presentation/text/multiline.js';
-import type { RehearsedNode } from './inputs.js';
-import type { NodeResult } from './results.js';
+import type { Rehearsal, RehearsedNode } from './inputs.js';
+import { isDeferredByProfile, type NodeResult } from './results.js';
 
 type Confirmed = Extract<NodeResult, { readonly kind: 'CONFIRMED' }>;
 type Item = readonly [label: string, text: string];
@@ -24,19 +24,27 @@ const labelWidth = 15;
 const maxListedProfiles = 10;
 
 /** Returns the lines, with control characters escaped. The failures come last, so that they stay on the screen. */
-export function reportLines(results: readonly NodeResult[], set: ProfileSet, seconds: number): string[] {
+export function reportLines(
+  results: readonly NodeResult[],
+  { set, fleet }: Rehearsal,
+  seconds: number,
+): string[] {
+  const deferred = results.filter(isDeferredByProfile).length;
   const confirmed = results.filter((result) => result.kind === 'CONFIRMED');
   const notes = [
     ...coverageNotes(results, set),
     ...pathNotes(confirmed),
     ...architectureNotes(confirmed),
     ...keyNotes(results, set),
+    ...(deferred > 0 && !fleet.allowsDeferred
+      ? ['--allow-deferred accepts the nodes that a profile defers']
+      : []),
   ];
   return [
     ...confirmed.flatMap(confirmedLines),
     ...notes.map((note) => `note: ${note}`),
     ...results.flatMap(failureLines),
-    `${confirmed.length} of ${count(results.length, 'node')} confirmed in ${seconds.toFixed(1)} s`,
+    `${confirmed.length} of ${count(results.length, 'node')} confirmed in ${seconds.toFixed(1)} s${deferred > 0 ? `, ${deferred} deferred` : ''}`,
   ].map(printable);
 }
 

@@ -70,6 +70,12 @@ export async function followNodes(
   return nodes.map((node) => results.get(node) ?? { kind: 'UNFINISHED', node });
 }
 
+/** Returns true if the node's own profile has deferred it. A node that no profile matches is deferred too. */
+export function isDeferredByProfile(result: NodeResult): boolean {
+  const { kind, node } = result;
+  return kind === 'NOT_CONFIRMED' && result.record.state === 'DEFERRED' && node.profile !== undefined;
+}
+
 async function resultOf(
   node: RehearsedNode,
   record: NodeRecord,
