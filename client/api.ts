@@ -284,6 +284,10 @@ export interface Client {
   openEnrolment(options?: { readonly keepRevision?: boolean }): Promise<identity.OpenEnrolmentResponse>;
   /** Permanently revokes operators' or viewers' keys. The revocation is complete if `unconfirmed` is empty. */
   revokeOperator(keyHashes: readonly string[], name?: string): Promise<operators.RevokeOperatorResponse>;
+  /** Lists the certificates of admins, operators and viewers that the site has issued or seen. */
+  operators(): Promise<operators.ListOperatorsResponse>;
+  /** Adds certificates in DER to that list before their first call, so that they can be revoked by name. */
+  recordOperators(certificates: readonly Uint8Array[]): Promise<operators.RecordOperatorsResponse>;
   /** Lists the revoked keys. */
   revokedOperators(): Promise<operators.ListRevokedOperatorsResponse>;
   /** Stores a secret's value for all nodes, or for one. It updates no node. Requires the admin role. */

@@ -289,6 +289,9 @@ export function connect(options: ConnectOptions = {}): Client {
     revisions: () => call(RevisionServiceService.listRevisions, {}),
     revokeOperator: (keyHashes, name = '') =>
       call(operators.revokeOperator, { keyHashes: [keyHashes].flat(), name }),
+    operators: () => call(operators.listOperators, {}),
+    recordOperators: (certificates) =>
+      call(operators.recordOperators, { certificates: certificates.map((der) => Buffer.from(der)) }),
     revokedOperators: () => call(operators.listRevokedOperators, {}),
     async setSecret(name, value, given = {}) {
       checkOptions('setSecret', given);

@@ -22,6 +22,15 @@ export interface Identity {
 /** Files that are replaced one by one do not match for a moment. */
 const replacement = { maxWaitMs: 3_000, pollMs: 100 };
 
+/** By log event. */
+const expiryVerbs: Readonly<Record<string, string>> = {
+  tls_certificate_expiring: 'expires',
+  tls_certificate_expired: 'expired',
+};
+
+const renewalAdvice =
+  'get a new access file from "slipway operator add NAME" on the site\'s host, and load it with "slipway context import FILE". The site\'s own certificates need "slipway certs renew"';
+
 const optionOf = { cert: 'tlsCert', key: 'tlsKey', ca: 'tlsCa' } as const;
 
 /** @throws SettingsError naming each option whose file cannot be used */
@@ -30,8 +39,7 @@ export async function openIdentity(
   peer: Peer,
   messages: Pick<SettingsSources, 'nameOf' | 'warn'>,
 ): Promise<Identity> {
-  const warn = (...args: readonly unknown[]) =>
-    messages.warn(args.filter((arg) => typeof arg === 'string').join(' '));
+  const warn = (...args: readonly unknown[]) => messages.warn(describeLogLine(args));
   try {
     const log = { warn, error: warn, info: () => {} };
     const files = await TlsFiles.open(paths, { clock: systemClock, log, usages: ['clientAuth'] });
@@ -51,6 +59,14 @@ export async function openIdentity(
       );
     throw new SettingsError(problems, { cause: error });
   }
+}
+
+/** Returns the text of a log call. A service's log has the file and the date as fields, which a warning must spell out. */
+function describeLogLine(args: readonly unknown[]): string {
+  const { event, certificate, expires } = (args[0] ?? {}) as Readonly<Record<string, string | undefined>>;
+  const verb = expiryVerbs[event ?? ''];
+  if (verb === undefined) return args.filter((arg) => typeof arg === 'string').join(' ');
+  return `the TLS certificate ${certificate} ${verb} at ${expires}; ${renewalAdvice}`;
 }
 
 async function reload(files: TlsFiles, signal: AbortSignal): Promise<void> {

@@ -10,20 +10,22 @@ import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { parseCertificates } from '../../shared/tls/certificate-chain.js';
 import { readCertificate } from '../../shared/tls/certificate-facts.js';
-import { compileRoles, defaultRolePatterns, type RolesOf } from '../../shared/tls/roles.js';
+import { isCertificateFile, issuedDirectory } from '../../shared/tls/issued-directory.js';
+import {
+  compileRoles,
+  defaultRolePatterns,
+  type PersonRole,
+  personRoleOf,
+  type RolesOf,
+} from '../../shared/tls/roles.js';
 import { keySha256 } from '../../shared/trust/ca-pin.js';
 import { UsageError } from '../command-error.js';
 import { type ConnectionOptions, type Peer, resolveTarget } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
-import { issuedDirectory } from './certs/development.js';
 import { pathsOf } from './certs/inspect.js';
 import { siteDirectories, sitePaths } from './file-table.js';
 import { findSite, type SiteChoice } from './find.js';
 import { layoutOf, siteFile } from './layout.js';
-
-/** The roles that `slipway operator add` issues, each with more rights than the next. */
-export const personRoles = ['admin', 'operator', 'viewer'] as const;
-export type PersonRole = (typeof personRoles)[number];
 
 export interface Holder {
   readonly name: string;
@@ -117,7 +119,7 @@ export function holdersOf(
   const listed = [certs, join(certs, issuedDirectory)]
     .filter(existsSync)
     .flatMap((folder) => readdirSync(folder).map((file) => join(folder, file)))
-    .filter((path) => /(?<!-key)\.(?:pem|crt)$/.test(path));
+    .filter(isCertificateFile);
   const holders = [...new Set([...standard.filter(existsSync), ...listed])].flatMap((path) => {
     try {
       return holderOf(certificatesIn(path), rolesOf) ?? [];
@@ -137,17 +139,16 @@ export function holderOf(
   const certificate = chain.find(({ ca }) => !ca) ?? chain[0];
   if (certificate === undefined) return undefined;
   const { names } = readCertificate(certificate.raw);
-  const roles = rolesOf(names);
-  const isService =
-    certificate.ca ||
-    roles.has('provisioner') ||
-    names.some(({ value }) => value === 'slipway:role:discovery');
   return {
     name: /^CN=(.*)$/m.exec(certificate.subject ?? '')?.[1] ?? '',
-    role: personRoles.find((role) => roles.has(role)) ?? '',
-    ...(isService && { role: 'service' }),
+    role: certificate.ca ? 'service' : personRoleOf(names, rolesOf),
     keyHash: keySha256(certificate),
     certificate,
     intermediates: chain.filter(({ ca }) => ca),
   };
+}
+
+/** Returns true for an admin, an operator or a viewer. */
+export function isPerson({ role }: Holder): boolean {
+  return role !== 'service' && role !== '';
 }

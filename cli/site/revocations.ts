@@ -1,17 +1,15 @@
 // Looks up revoked keys and tokens for the commands, in a site's `revoked_tokens` files and in the provisioner's store.
 
-import { status } from '@grpc/grpc-js';
 import { addressVariable } from '../../client/settings.js';
 import { ignoreErrors, messageOf } from '../../shared/errors.js';
 import type {
   ListRevokedOperatorsResponse,
   RevokedOperator,
 } from '../../shared/gen/slipway/provisioner/v1/operators.js';
-import { RpcError } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { keySha256 } from '../../shared/trust/ca-pin.js';
 import { isRevoked, readEntries, type TokenNames } from '../../shared/trust/revoked-tokens.js';
-import { withOperators } from '../connection/connect.js';
+import { withFirstConnection } from '../connection/first-connection.js';
 import { type ConnectionOptions, resolveTarget } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
 import { readSiteToken } from './certs/renew-token.js';
@@ -158,25 +156,7 @@ async function askProvisioner(
   terminal: Output,
 ): Promise<ListRevokedOperatorsResponse> {
   const request = { tokenFingerprint: token?.fingerprint, tokenId: token?.id };
-  const unreachable = new Set<string | undefined>();
-  let firstError: unknown;
-  for (const options of connections) {
-    if (unreachable.has(options.provisioner)) continue;
-    try {
-      // Most callers lack the connection flags, and `operator add` gives --provisioner another meaning.
-      return await withOperators({ ...options, hasFlags: false }, terminal, ({ client, call }) =>
-        call(client.listRevokedOperators, request),
-      );
-    } catch (error) {
-      firstError ??= error;
-      // Another certificate can overcome a refusal or a failed handshake, but not a timeout.
-      if (isTimeout(error)) unreachable.add(options.provisioner);
-    }
-  }
-  throw firstError ?? new Error('the provisioner is not running');
-}
-
-function isTimeout(error: unknown): boolean {
-  const cause = error instanceof Error ? error.cause : undefined;
-  return cause instanceof RpcError && cause.code === status.DEADLINE_EXCEEDED;
+  return await withFirstConnection(connections, terminal, ({ client, call }) =>
+    call(client.listRevokedOperators, request),
+  );
 }

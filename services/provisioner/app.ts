@@ -163,6 +163,7 @@ export async function createApp(
       problemSources: () => ({
         ...probes,
         rollouts: attention?.lastListed ?? [],
+        operators: provisioner.operatorDirectory?.list() ?? [],
         sizes: measureSite(config, provisioner, profiles, membership),
       }),
       onReadinessChange,
@@ -184,6 +185,9 @@ export async function createApp(
     .add('partitions', () => membership.leave())
     .add('discovery, helpers and confirmations', () => provisioner.close())
     .add('api', (leftMs) => server?.stop(leftMs))
+    .add('operators', async () => {
+      if (server !== undefined) await provisioner.operatorDirectory?.syncBriefly();
+    })
     .add('cluster', () => cluster.close())
     .add('subscribers', () => events.close())
     .add('monitor', () => monitor?.close())
@@ -263,6 +267,9 @@ export async function createApp(
         identityService({
           ...provisioner.nodeKeys,
           commands: provisioner.bindingCommands,
+          records: provisioner.records,
+          deliveries: provisioner.deliveries,
+          tokenRevocations: trust.tokenRevocations,
           store: stores.keyed,
           profiles,
           clock,
@@ -270,13 +277,14 @@ export async function createApp(
         }),
         events,
         webhookService(webhooks, provisioner.events, log),
-        operatorService(
-          provisioner.revocations.operators,
-          trust.tls,
-          config.member?.name,
+        operatorService({
+          revocations: provisioner.revocations.operators,
+          tls: trust.tls,
+          directory: provisioner.operatorDirectory,
+          member: config.member?.name,
+          tokenRevocations: trust.tokenRevocations,
           log,
-          trust.tokenRevocations,
-        ),
+        }),
         tokenService({
           joinRules: config.join,
           nodeDiscovery: config.node_discovery ?? [],
@@ -322,7 +330,8 @@ export async function createApp(
       ],
       ...(trust.tls && {
         credentials: trust.tls.serverCredentials,
-        authenticator: trust.tls.authenticator,
+        authenticator:
+          provisioner.operatorDirectory?.observing(trust.tls.authenticator) ?? trust.tls.authenticator,
       }),
       serving: false,
       log,

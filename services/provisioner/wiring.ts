@@ -23,6 +23,7 @@ import { isCheckIn } from './model/node-event.js';
 import type { RevocationKind } from './model/revocation.js';
 import { createNodeMetrics } from './monitoring/metrics/nodes.js';
 import type { Overview } from './monitoring/status/overview.js';
+import type { OperatorDirectory } from './operator/certificates/operator-directory.js';
 import type { OperatorControl } from './operator/operator-control.js';
 import type { Revocations } from './operator/revocations.js';
 import { HealthCache } from './selection/health-cache.js';
@@ -75,6 +76,8 @@ export interface Provisioner {
   readonly bindingCommands: BindingCommands;
   readonly revocations: Readonly<Record<RevocationKind, Revocations>>;
   readonly issuedTokens: IssuedTokens;
+  /** Undefined if tls.mode is insecure. */
+  readonly operatorDirectory: OperatorDirectory | undefined;
   /** Publishes an event to the log and every other sink. */
   readonly events: EventSink;
   /** The caller closes them, after the API and before the stores. */

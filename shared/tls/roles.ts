@@ -12,6 +12,11 @@ export const roles = ['viewer', 'operator', 'admin', 'provisioner'] as const;
 
 export type Role = (typeof roles)[number];
 
+/** The roles that `slipway operator add` issues, each with more rights than the next. */
+export const personRoles = ['admin', 'operator', 'viewer'] as const;
+
+export type PersonRole = (typeof personRoles)[number];
+
 /**
  * The configured patterns for each role: `URI:` or `DNS:`, then an RE2 expression that must match the whole
  * SAN.
@@ -61,6 +66,17 @@ export function compileRoles(patterns: RolePatterns): RolesOf {
     const granted = new Set(rules.filter(({ matches }) => names.some(matches)).map(({ role }) => role));
     return granted.has('admin') ? granted.add('operator') : granted;
   };
+}
+
+/** Returns the highest role that the names give a person, `service` for a service's names, and otherwise nothing. */
+export function personRoleOf(
+  names: readonly AlternativeName[],
+  rolesOf: RolesOf,
+): PersonRole | 'service' | '' {
+  const granted = rolesOf(names);
+  if (granted.has('provisioner') || names.some(({ value }) => value === 'slipway:role:discovery'))
+    return 'service';
+  return personRoles.find((role) => granted.has(role)) ?? '';
 }
 
 /** A site that names its own operators may share its CA with another site, whose admins must get no role here. */

@@ -134,6 +134,7 @@ it('imports into a database in which a member has only announced a problem', asy
   const { url } = await postgres().createDatabase();
   const early = await openTestStores({ member: memberAt(url) });
   await stored(early.keyed.put('site', 'problems', [], absent));
+  await stored(early.keyed.put('operator-certificates', 'caller', {}, absent));
   early.events.publish(event('PROBLEM_STARTED'));
   await early.close();
   expect(await runImport(url, releasedDataDir())).toMatchObject({ code: 0 });

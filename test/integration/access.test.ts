@@ -129,6 +129,8 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${identities}/OpenEnrolment`]: operators,
   [`${operatorService}/RevokeOperator`]: operators,
   [`${operatorService}/ListRevokedOperators`]: readers,
+  [`${operatorService}/ListOperators`]: readers,
+  [`${operatorService}/RecordOperators`]: operators,
   [`${peers}/Forward`]: ['provisioner'],
   [`${peers}/GetSettings`]: ['provisioner'],
   [`${peers}/SurveyNodes`]: ['provisioner'],

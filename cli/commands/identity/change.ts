@@ -22,6 +22,7 @@ import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
 import { changeEach } from './each.js';
 import { type IdentityConnection, type IdentityOptions, listPending, selectBindings } from './list.js';
+import { remainsLines } from './remains.js';
 
 export async function retire(
   names: readonly string[],
@@ -33,6 +34,7 @@ export async function retire(
   await withIdentities(options, terminal, async (connection) => {
     const { client, call } = connection;
     const selected = names.length > 0 ? names : await enrolledBy(connection, options, terminal);
+    const describedTokens = new Set<string>();
     await changeEach(
       requestsFor(selected),
       {
@@ -41,6 +43,7 @@ export async function retire(
         send: (request) => call(client.retireIdentity, request),
         describe: (_, { identity }) =>
           `Retired ${identity}. Its delivered credentials stay valid until they expire.`,
+        details: ({ remains }, { identity }) => remainsLines(identity, remains, describedTokens),
       },
       options,
       terminal,

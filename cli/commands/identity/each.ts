@@ -16,6 +16,8 @@ export interface Change<Request, Response> {
   readonly codec: MessageCodec<Response>;
   send(request: Request): Promise<Response>;
   describe(response: Response, request: Request): string;
+  /** Returns the lines that follow the description. */
+  details?(response: Response, request: Request): string[];
 }
 
 const maxConcurrentCalls = 8;
@@ -54,7 +56,8 @@ export async function changeEach<Request extends { readonly identity: string }, 
         identity,
         response: json && toDocument(`slipway.provisioner.v1.${change.type}`, change.codec, response),
       });
-      if (!json) terminal.out(`${printable(change.describe(response, request))}\n`);
+      const lines = [change.describe(response, request), ...(change.details?.(response, request) ?? [])];
+      if (!json) terminal.out(lines.map((line) => `${printable(line)}\n`).join(''));
     } else {
       results.push({ identity, error: error.message });
       codes.add(error.exitCode);

@@ -13,7 +13,8 @@ import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { formatHostPort, parseHostPort } from '../../../shared/net/addresses.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
-import { roleUris } from '../../../shared/tls/roles.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { type PersonRole, personRoles, roleUris } from '../../../shared/tls/roles.js';
 import {
   type IssuedCertificate,
   importSigningKey,
@@ -21,6 +22,7 @@ import {
 } from '../../../shared/trust/issue-certificate.js';
 import { CommandError, UsageError } from '../../command-error.js';
 import { type AccessFile, parseAccessFile } from '../../connection/access-file.js';
+import type { ConnectionOptions } from '../../connection/options.js';
 import { readText } from '../../files/read.js';
 import { assertDistinctPaths, type NewFile, writeAtomically } from '../../files/write.js';
 import { jsonDocument } from '../../presentation/json/print.js';
@@ -33,19 +35,13 @@ import { siteDirectories, sitePaths } from '../../site/file-table.js';
 import { findSite, type SiteChoice } from '../../site/find.js';
 import { layoutOf, mounts, siteFile } from '../../site/layout.js';
 import { ports } from '../../site/network.js';
-import {
-  certificatesIn,
-  type Holder,
-  holdersOf,
-  type OperatorSite,
-  openSite,
-  type PersonRole,
-  personRoles,
-} from '../../site/operators.js';
+import { certificatesIn, type Holder, holdersOf, type OperatorSite, openSite } from '../../site/operators.js';
 import { connectionsTo, siteRevocations } from '../../site/revocations.js';
 import { readReportAddress, readSettings } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
+import { describeFailure } from './known.js';
 import { checkPemDirectory, connectionLines, pemFiles, pemPaths } from './pem-files.js';
+import { recordAtProvisioner } from './record.js';
 
 export interface AddOptions extends SiteChoice, Partial<Record<Peer | 'output' | 'pem' | 'key', string>> {
   readonly viewer?: true;
@@ -115,13 +111,13 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
   }
   if (output !== undefined && replaced.includes(output)) await chmod(output, 0o600);
   // The record comes first, so that no usable certificate escapes a revocation by name.
-  const record = await recordCertificate(join(site.directory, siteDirectories.certificates), name, cert);
+  const copy = await recordCertificate(join(site.directory, siteDirectories.certificates), name, cert);
   for (const file of files) {
     try {
       await writeAtomically(file, replaced.includes(file.path));
     } catch (error) {
       // The first file has the key, so the record stays once that file exists.
-      if (file === files[0]) await rm(record);
+      if (file === files[0]) await rm(copy);
       throw error;
     }
   }
@@ -138,6 +134,14 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
       `Wrote ca.pem, cert.pem and key.pem to ${pem}. Keep key.pem private.\n` +
         `${connectionLines(site, addresses.provisioner).join('\n')}\n`,
     );
+  const whyUnrecorded = unread.includes('store')
+    ? 'it has not answered'
+    : await record(site, cert, sources.connections, terminal);
+  if (whyUnrecorded !== undefined)
+    terminal.out(
+      `The provisioner has not recorded the certificate yet: ${printable(whyUnrecorded)}\n` +
+        'To make sure that other machines can revoke it by name, run "slipway operator list" here once the site runs.\n',
+    );
   const undo = `run "slipway operator revoke ${name}"`;
   if (latestOf(earlier).some(({ keyHash }) => revoked?.hasKey(keyHash)))
     lookup.warn(
@@ -151,6 +155,24 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     terminal.err(
       `warning: ${name} also has an admin's certificate, which works until it expires or is revoked; see "slipway operator list"\n`,
     );
+}
+
+/** Sends all of the site's certificates, to include those from an outage. Returns the cause if the new one is not recorded. */
+async function record(
+  site: OperatorSite,
+  pem: string,
+  connections: () => ConnectionOptions[],
+  terminal: Terminal,
+): Promise<string | undefined> {
+  try {
+    const holders = holdersOf(site, () => {});
+    const ignored = await recordAtProvisioner(site.directory, holders, connections(), terminal);
+    const { raw } = new X509Certificate(pem);
+    const isIgnored = ignored.some(({ certificate }) => certificate.raw.equals(raw));
+    return isIgnored ? 'its tls.ca or tls.roles does not accept the certificate' : undefined;
+  } catch (error) {
+    return describeFailure(error);
+  }
 }
 
 /** Returns the absolute paths of the access file and the PEM directory. At least one is set. */

@@ -38,7 +38,7 @@ export function defineOperator(operator: Command, terminal: Terminal): void {
     .option('--discovery <HOST:PORT>', "address for the holder (default: the provisioner's host)")
     .action((name: string, options: AddOptions) => addOperator(name, options, terminal));
   addConnectionOptions(
-    command('list', 'List the certificates of admins, operators and viewers'),
+    command('list', 'List the certificates of admins, operators and viewers, and their live tokens'),
     'provisioner',
   )
     .option('--json', 'print JSON')

@@ -1,70 +1,141 @@
-// Implements `slipway operator list`, which combines a site's certificates with the provisioner's revocations.
+// Implements `slipway operator list`, which shows the site's certificates, its revocations and the admins' live tokens.
 
 import { messageOf } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { buildCertificatePath, containsAuthority } from '../../../shared/tls/certificate-chain.js';
+import { withFirstConnection } from '../../connection/first-connection.js';
 import { type ConnectionOptions, connectionWords } from '../../connection/options.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { table } from '../../presentation/text/table.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { SiteChoice } from '../../site/find.js';
-import { certificatesIn, connectedSite, type Holder, holdersOf } from '../../site/operators.js';
-import { connectionsTo, readRevocations } from '../../site/revocations.js';
+import { connectedSite, holdersOf, isPerson } from '../../site/operators.js';
+import { connectionsTo, type FoundRevocations, readRevocations } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
+import { combine, describeFailure, fromFile, gapsOf, type KnownCertificate, type Listing } from './known.js';
+import { fetchLiveTokens, type LiveTokens, liveTokenLines } from './live-tokens.js';
+import { recordAtProvisioner } from './record.js';
 
 export type ListOptions = ConnectionOptions & SiteChoice & { readonly json?: true };
 
-/** Needs the site's files or the provisioner, and warns if it has only one of them. */
+/** An entry of the JSON output. */
+interface Row {
+  readonly name: string;
+  readonly role?: string;
+  readonly expiresAt?: string;
+  readonly state: string;
+  readonly keyHash: string;
+  readonly revokedBy: string | undefined;
+  readonly revokedAt: Date | undefined;
+  readonly lastUsedAt?: Date | undefined;
+}
+
+interface Answers {
+  readonly listing: Listing;
+  readonly live: LiveTokens;
+}
+
+const unanswered: Answers = {
+  listing: { certificates: [], gaps: [] },
+  live: { tokens: [], whyUnknown: 'the provisioner has not answered' },
+};
+
+/** Needs the site's files or the provisioner, and warns if it has only the files. */
 export async function listOperators(options: ListOptions, terminal: Terminal): Promise<void> {
+  const warn = (message: string) => terminal.err(`warning: ${printable(message)}\n`);
   const site = connectedSite(options, terminal);
   // The context's own certificate may be among the revoked ones.
   const isDefaultConnection = connectionWords(options).length === 0;
   const fallbacks = () => (site && isDefaultConnection ? connectionsTo(site.directory, terminal) : []);
-  const sources = { sites: site ? [site.directory] : [], connections: () => [options, ...fallbacks()] };
-  const { stored, hasKey, unchecked } = await readRevocations(sources, terminal);
-  for (const { error } of unchecked) {
+  const connections = () => [options, ...fallbacks()];
+  const revocations = await readRevocations({ sites: site ? [site.directory] : [], connections }, terminal);
+  for (const { error } of revocations.unchecked) {
     if (site === undefined) throw error;
-    terminal.err(`warning: some revocations may be missing: ${printable(messageOf(error))}\n`);
+    warn(`some revocations may be missing: ${messageOf(error)}`);
   }
-  const revoked = new Map(stored.map((each) => [each.keyHash, each]));
-  const trusted = site ? certificatesIn(site.caFile) : [];
-  const stateOf = ({ keyHash, certificate, intermediates }: Holder) => {
-    if (hasKey(keyHash)) return 'revoked';
-    if (new Date(certificate.validTo) < terminal.now()) return 'expired';
-    const path = buildCertificatePath(certificate, [...trusted, ...intermediates]);
-    return containsAuthority(path, trusted) ? 'valid' : 'ca-dropped';
-  };
-  const holders = (site ? holdersOf(site, terminal.err) : []).filter(
-    ({ role }) => role !== 'service' && role !== '',
+  const isServed = revocations.unchecked.every(({ source }) => source !== 'store');
+  const { listing, live } = isServed ? await askProvisioner(connections(), terminal) : unanswered;
+  for (const gap of gapsOf(listing)) warn(`some certificates may be missing: ${gap}`);
+  if (site === undefined && listing.error !== undefined)
+    terminal.err('only revocations are listed; to include the certificates, pass --site DIR\n');
+
+  const holders = (site ? holdersOf(site, terminal.err) : []).filter(isPerson);
+  const listed = new Set(
+    listing.certificates.map(({ keyHash, expiresAt }) => `${keyHash} ${Number(expiresAt)}`),
   );
-  const describe = ({ name, keyHash }: Pick<Holder, 'name' | 'keyHash'>, holder?: Holder) => ({
-    name,
-    role: holder?.role,
-    expiresAt: holder && new Date(holder.certificate.validTo).toISOString(),
-    state: holder ? stateOf(holder) : 'revoked',
+  const unlisted = holders.filter(
+    ({ keyHash, certificate }) => !listed.has(`${keyHash} ${Date.parse(certificate.validTo)}`),
+  );
+  if (site && isServed && listing.error === undefined)
+    await recordAtProvisioner(site.directory, unlisted, connections(), terminal).catch((error: unknown) =>
+      warn(
+        `the provisioner has not recorded the certificates in ${site.directory}: ${describeFailure(error)}`,
+      ),
+    );
+
+  const inFiles = holders.map((each) => fromFile(each, site, terminal.now()));
+  const operators = rowsOf(combine(inFiles, listing), revocations);
+  if (options.json) terminal.out(jsonDocument({ operators, liveTokens: tokensForJson(live) }));
+  else printRows(operators, live, terminal);
+}
+
+/** Never rejects. */
+function askProvisioner(connections: readonly ConnectionOptions[], { env, now }: Terminal): Promise<Answers> {
+  // The lookup of the revocations has printed the connection's warnings.
+  return withFirstConnection(connections, { env, err: () => {} }, async (connection) => ({
+    listing: await connection.call(connection.client.listOperators, {}),
+    live: await fetchLiveTokens(connection, now()),
+  })).catch((error: unknown) => ({ ...unanswered, listing: { ...unanswered.listing, error } }));
+}
+
+function rowsOf(known: readonly KnownCertificate[], { stored, hasKey }: FoundRevocations): Row[] {
+  const revoked = new Map(stored.map((each) => [each.keyHash, each]));
+  const revocationOf = (keyHash: string) => ({
     keyHash,
     revokedBy: revoked.get(keyHash)?.by,
     revokedAt: revoked.get(keyHash)?.time,
   });
-  const unknown = stored.filter(({ keyHash }) => !holders.some((each) => each.keyHash === keyHash));
-  const operators = [
-    ...holders.map((each) => describe(each, each)),
-    ...unknown.map((each) => describe(each)),
+  const knownKeys = new Set(known.map(({ keyHash }) => keyHash));
+  const rows: Row[] = [
+    ...known.map(({ name, role, expiresAt, state, keyHash, lastUsedAt }) => ({
+      name,
+      role,
+      expiresAt: expiresAt.toISOString(),
+      state: hasKey(keyHash) ? 'revoked' : state,
+      ...revocationOf(keyHash),
+      lastUsedAt,
+    })),
+    ...stored
+      .filter(({ keyHash }) => !knownKeys.has(keyHash))
+      .map(({ name, keyHash }) => ({ name, state: 'revoked', ...revocationOf(keyHash) })),
   ];
-  operators.sort((one, other) =>
+  return rows.sort((one, other) =>
     `${one.name} ${one.expiresAt}`.localeCompare(`${other.name} ${other.expiresAt}`),
   );
+}
 
-  if (site === undefined)
-    terminal.err('only revocations are listed; to include the certificates, pass --site DIR\n');
-  const columns = ['NAME', 'ROLE', 'EXPIRES', 'STATE', 'KEY HASH'].map((title) => ({
+/** Returns undefined if the tokens are unknown. */
+function tokensForJson({ tokens, whyUnknown }: LiveTokens): object[] | undefined {
+  if (whyUnknown !== undefined) return undefined;
+  return tokens.map(({ fingerprint, issuedBy, expiresAt }) => ({ fingerprint, issuedBy, expiresAt }));
+}
+
+function printRows(operators: readonly Row[], { tokens, whyUnknown }: LiveTokens, terminal: Terminal): void {
+  const columns = ['NAME', 'ROLE', 'EXPIRES', 'STATE', 'KEY HASH', 'LAST USED'].map((title) => ({
     title,
     noTruncate: true as const,
   }));
-  const rows = operators.map(({ name, role = '-', expiresAt = '-', state, keyHash }) =>
-    [name || '-', role, expiresAt.slice(0, 10), state, keyHash].map((cell) => printable(cell)),
-  );
-  if (options.json) terminal.out(jsonDocument({ operators }));
-  else if (rows.length === 0) terminal.err('nothing to list\n');
+  const rows = operators.map(({ name, role = '-', expiresAt = '-', state, keyHash, lastUsedAt }) => {
+    const lastUsed = lastUsedAt?.toISOString().slice(0, 10) ?? '-';
+    return [name || '-', role, expiresAt.slice(0, 10), state, keyHash, lastUsed].map((cell) =>
+      printable(cell),
+    );
+  });
+  if (rows.length === 0) terminal.err('nothing to list\n');
   else terminal.out(`${table(columns, rows, viewOf(terminal)).join('\n')}\n`);
+  for (const name of [...new Set(tokens.map(({ issuedBy }) => issuedBy))].sort()) {
+    const own = tokens.filter(({ issuedBy }) => issuedBy === name);
+    terminal.out(`\n${liveTokenLines(name, own).join('\n')}\n`);
+  }
+  if (whyUnknown !== undefined && operators.some(({ role }) => role === 'admin'))
+    terminal.err(`the admins' tokens are not listed: ${printable(whyUnknown)}\n`);
 }

@@ -2,19 +2,16 @@
 
 import { existsSync } from 'node:fs';
 import { status } from '@grpc/grpc-js';
-import { ignoreErrors, messageOf } from '../../../shared/errors.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
+import { messageOf } from '../../../shared/errors.js';
+import type { RevokeOperatorResponse } from '../../../shared/gen/slipway/provisioner/v1/operators.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { readRevocationList } from '../../../shared/trust/revoked-tokens.js';
-import { sha256Pattern } from '../../../shared/trust/stored-revocations.js';
-import { CommandError, exitCodes, UsageError } from '../../command-error.js';
+import { CommandError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
-import { parseAccessFile } from '../../connection/access-file.js';
 import { withOperators } from '../../connection/connect.js';
+import { type OperatorConnection, statusOf } from '../../connection/first-connection.js';
 import type { ConnectionOptions } from '../../connection/options.js';
 import { fetchSiteLabel } from '../../connection/site-label.js';
-import { readText } from '../../files/read.js';
 import type { SiteChoice } from '../../site/find.js';
 import { secretsReminder } from '../../site/kubernetes/reminder.js';
 import {
@@ -27,12 +24,16 @@ import {
 import { limitToSite } from '../../site/own-connection.js';
 import { appendToList } from '../../site/revocation-list.js';
 import type { Terminal } from '../../terminal.js';
+import { combine, fetchListing, fromFile, gapsOf, type Listing } from './known.js';
+import { describeRemains, otherKeyLines } from './remains.js';
+import { type Selection, select } from './select.js';
 
 export type RevokeOptions = ConnectionOptions & SiteChoice & { readonly yes?: true };
 
-interface Selection {
-  readonly name: string;
-  readonly keyHashes: string[];
+interface Outcome extends RevokeOperatorResponse {
+  readonly selection: Selection;
+  readonly listing: Listing;
+  readonly remains: readonly string[];
 }
 
 /** The provisioner has not judged the request, so the file is still written. */
@@ -43,29 +44,18 @@ const outages = [
   status.RESOURCE_EXHAUSTED,
 ];
 
+/** The limit of RevokeOperator. */
+const keysPerCall = 500;
+
 /** @throws CommandError unless every service, the store and the site's files have the revocation */
 export async function revokeOperator(who: string, options: RevokeOptions, terminal: Terminal): Promise<void> {
   const site = connectedSite(options, terminal);
   const files = site?.revocationFiles ?? [];
-  const selection = await select(who, site, terminal);
   const limited = site === undefined ? options : limitToSite(site.directory, options, terminal.env);
-  const { enforcedBy, unconfirmed } = await withOperators(limited, terminal, async (connection) => {
-    const { client, call, target } = connection;
-    const own = target.tls && holderOf(certificatesIn(target.tls.cert));
-    if (own && selection.keyHashes.includes(own.keyHash) && !options.yes) {
-      const action = 'revoke the certificate that this command is using, and lose its access';
-      await confirm({ action, site: await fetchSiteLabel(connection) }, terminal);
-    }
-    return call(client.revokeOperator, selection).catch((error: Error) => {
-      const code = error.cause instanceof RpcError ? error.cause.code : status.UNKNOWN;
-      if (files.length === 0 || !outages.includes(code)) throw error;
-      const why =
-        code === status.UNIMPLEMENTED
-          ? 'the provisioner is too old to enforce it; upgrade it'
-          : error.message;
-      return { enforcedBy: [], unconfirmed: [`the services: ${why}`] };
-    });
-  });
+  const outcome = await withOperators(limited, terminal, (connection) =>
+    revokeAtProvisioner(who, { connection, site, options }, terminal),
+  );
+  const { selection, enforcedBy, unconfirmed } = outcome;
   const say = (line: string) => terminal.out(`${printable(line)}\n`);
   if (enforcedBy.length > 0) {
     for (const keyHash of selection.keyHashes) say(`Revoked ${selection.name || 'the key'} (${keyHash}).`);
@@ -83,44 +73,92 @@ export async function revokeOperator(who: string, options: RevokeOptions, termin
     say("add these lines to the file in discovery's revoked_tokens setting:");
     for (const keyHash of selection.keyHashes) say(`  sha256:${keyHash}`);
   }
-  if (unconfirmed.length === 0) return;
-  const lines = unconfirmed.map((each) => `\n  not confirmed by ${printable(each)}`);
+  for (const line of ['', ...outcome.remains, ...coverageLines(outcome, site)]) say(line);
+  // Without the site's files, a gap in the provisioner's list can hide a key of the name.
+  const gaps = selection.isByName && site === undefined ? gapsOf(outcome.listing) : [];
+  const lines = [
+    ...unconfirmed.map((each) => `\n  not confirmed by ${printable(each)}`),
+    ...gaps.map((each) => `\n  keys may be missing from ${printable(each)}`),
+  ];
+  if (lines.length === 0) return;
   throw new CommandError(
     `the revocation is incomplete; fix the cause, and repeat the command${lines.join('')}`,
   );
 }
 
-async function select(who: string, site: OperatorSite | undefined, terminal: Terminal): Promise<Selection> {
-  const known = site ? holdersOf(site, terminal.err) : [];
-  const hash = who.toLowerCase().replace(/^sha256:/, '');
-  let holders = known.filter(({ name, keyHash }) => (name !== '' && name === who) || keyHash === hash);
-  if (holders.length === 0 && sha256Pattern.test(hash)) {
-    terminal.err(
-      'warning: no certificate here has this key hash; check that it is the hash of the public key\n',
-    );
-    return { name: '', keyHashes: [hash] };
+async function revokeAtProvisioner(
+  who: string,
+  {
+    connection,
+    site,
+    options,
+  }: { connection: OperatorConnection; site: OperatorSite | undefined; options: RevokeOptions },
+  terminal: Terminal,
+): Promise<Outcome> {
+  const now = terminal.now();
+  const listing = await fetchListing(connection);
+  const inFiles = site ? holdersOf(site, terminal.err).map((each) => fromFile(each, site, now)) : [];
+  const known = combine(inFiles, listing);
+  const selection = await select(who, { site, listing, known }, terminal);
+  const { tls } = connection.target;
+  const ownKey = tls && holderOf(certificatesIn(tls.cert))?.keyHash;
+  const isOwn = selection.keyHashes.some((each) => each === ownKey);
+  if (isOwn && !options.yes) {
+    const action = 'revoke the certificate that this command is using, and lose its access';
+    await confirm({ action, site: await fetchSiteLabel(connection) }, terminal);
   }
-  if (holders.length === 0 && (who === '-' || existsSync(who))) {
-    const text = await readText(who, 'a certificate', terminal);
-    const chain = ignoreErrors(() => parseCertificates(parseAccessFile(text)?.cert ?? text)) ?? [];
-    const holder = ignoreErrors(() => holderOf(chain, site?.rolesOf));
-    if (holder === undefined || chain.filter(({ ca }) => !ca).length > 1)
-      throw new UsageError(`${printable(who)} is neither an access file nor one client's certificate in PEM`);
-    holders = [holder];
-  }
-  if (holders[0] === undefined) {
-    const names = site
-      ? `a name in ${site.directory} (see "slipway operator list")`
-      : 'a known name: names need --site DIR';
-    throw new CommandError(`"${printable(who)}" is not a file, a key hash or ${names}`, {
-      exitCode: exitCodes.notFound,
-    });
-  }
-  if (holders.some(({ role }) => role === 'service'))
-    throw new UsageError(
-      `cannot revoke ${printable(who)}, which is a service or a CA; to withdraw it, replace the site CA`,
-    );
-  return { name: holders[0].name, keyHashes: [...new Set(holders.map(({ keyHash }) => keyHash))] };
+  // Asking afterwards also finds a token from the last moment, but needs a certificate that still works.
+  const earlier = isOwn ? await describeRemains(connection, selection.certificates, now) : undefined;
+  const reach = await revokeKeys(connection, selection, ownKey).catch((error: Error) => {
+    const code = statusOf(error);
+    if (!site?.revocationFiles.length || !outages.includes(code)) throw error;
+    const why =
+      code === status.UNIMPLEMENTED ? 'the provisioner is too old to enforce it; upgrade it' : error.message;
+    return { enforcedBy: [], unconfirmed: [`the services: ${why}`] };
+  });
+  const remains =
+    reach.enforcedBy.length === 0
+      ? ['Tokens and rollouts were not checked, because the provisioner has not confirmed the revocation.']
+      : (earlier ?? (await describeRemains(connection, selection.certificates, now)));
+  return {
+    ...reach,
+    selection,
+    listing,
+    remains: [...otherKeyLines(selection.certificates, known), ...remains],
+  };
+}
+
+/** Sends the caller's own key last, because no call succeeds after it. */
+async function revokeKeys(
+  { client, call }: OperatorConnection,
+  { name, keyHashes }: Selection,
+  ownKey: string | undefined,
+): Promise<RevokeOperatorResponse> {
+  const remaining = keyHashes.toSorted((one, other) => Number(one === ownKey) - Number(other === ownKey));
+  const responses: RevokeOperatorResponse[] = [];
+  while (remaining.length > 0)
+    responses.push(await call(client.revokeOperator, { name, keyHashes: remaining.splice(0, keysPerCall) }));
+  return {
+    enforcedBy: responses.reduce(
+      (common, { enforcedBy }) => common.filter((each) => enforcedBy.includes(each)),
+      responses[0]?.enforcedBy ?? [],
+    ),
+    unconfirmed: [...new Set(responses.flatMap(({ unconfirmed }) => unconfirmed))],
+  };
+}
+
+/** Says which certificates and tokens the command cannot have found. */
+function coverageLines({ selection, listing }: Outcome, site: OperatorSite | undefined): string[] {
+  const tokens = "Tokens that were signed with the site's files have no recorded owner.";
+  if (!selection.isByName) return [tokens];
+  if (site === undefined)
+    return [
+      tokens,
+      "This covers the certificates that the provisioner has recorded or seen. To cover an unused one that it has missed, repeat the command on the site's host.",
+    ];
+  const gaps = gapsOf(listing).map((gap) => `The provisioner's list may be incomplete: ${gap}`);
+  const seen = listing.error === undefined ? ', and those that the provisioner has seen' : '';
+  return [tokens, `This covers the certificates in ${site.directory}${seen}.`, ...gaps];
 }
 
 async function listInFile(path: string, { name, keyHashes }: Selection, now: Date): Promise<void> {

@@ -1,21 +1,18 @@
 // The `slipway token list` command, which lists the tokens that the provisioner has issued or revoked.
 
 import type { Command } from 'commander';
-import { pageSize, pagesOf } from '../../../client/pages.js';
 import { formatDuration } from '../../../shared/config/durations.js';
 import { ListTokensResponse, type TokenSummary } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { type TokenConnection, withTokens } from '../../connection/tokens.js';
+import { fetchTokens, withTokens } from '../../connection/tokens.js';
 import { printJson } from '../../presentation/json/print.js';
 import { type Column, table } from '../../presentation/text/table.js';
 import { formatRoughSpan } from '../../presentation/text/time.js';
 import { type View, viewOf } from '../../presentation/text/view.js';
+import { abbreviationLength, tokenState } from '../../presentation/tokens.js';
 import type { Terminal } from '../../terminal.js';
-
-/** The length of a fingerprint in the table. */
-export const abbreviationLength = 12;
 
 const columns: readonly Column[] = [
   { title: 'FINGERPRINT', noTruncate: true },
@@ -53,19 +50,6 @@ export function addListCommand(token: Command, terminal: Terminal): void {
   );
 }
 
-/** Returns every listed token whose fingerprint starts with the prefix. */
-export async function fetchTokens(
-  { client, call }: TokenConnection,
-  fingerprintPrefix: string,
-): Promise<TokenSummary[]> {
-  const tokens: TokenSummary[] = [];
-  for await (const page of pagesOf((pageToken) =>
-    call(client.listTokens, { fingerprintPrefix, pageSize, pageToken }),
-  ))
-    tokens.push(...page.tokens);
-  return tokens;
-}
-
 export function tokenLines(tokens: readonly TokenSummary[], view: View): string[] {
   const rows = tokens.map((token) => {
     const { issuedAt, expiresAt } = token;
@@ -76,18 +60,11 @@ export function tokenLines(tokens: readonly TokenSummary[], view: View): string[
         ? ['-', '-', '-', '-']
         : [used, expiry, relativeTime(issuedAt, view), token.issuedBy];
     const abbreviation = token.fingerprint.slice(0, abbreviationLength);
-    return [abbreviation, stateOf(token, view), ...terms, noteOf(token)].map((cell) => printable(cell));
+    return [abbreviation, tokenState(token, view.now), ...terms, noteOf(token)].map((cell) =>
+      printable(cell),
+    );
   });
   return table(columns, rows, view);
-}
-
-function stateOf(
-  { revokedAt, revokedByFile, expiresAt, uses, usesSpent }: TokenSummary,
-  { now }: View,
-): string {
-  if (revokedAt !== undefined || revokedByFile) return 'revoked';
-  if (expiresAt !== undefined && expiresAt.getTime() <= now) return 'expired';
-  return uses > 0 && usesSpent >= uses ? 'exhausted' : 'valid';
 }
 
 function relativeTime(date: Date, { now }: View): string {

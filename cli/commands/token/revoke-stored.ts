@@ -7,10 +7,9 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { sha256Pattern } from '../../../shared/trust/stored-revocations.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import type { ConnectionOptions } from '../../connection/options.js';
-import { type TokenConnection, withTokens } from '../../connection/tokens.js';
+import { fetchTokens, type TokenConnection, withTokens } from '../../connection/tokens.js';
 import { printJson } from '../../presentation/json/print.js';
 import type { Terminal } from '../../terminal.js';
-import { fetchTokens } from './list.js';
 
 /** The provisioner cannot store the revocation, but the file would work. */
 const fileAlternatives = [status.FAILED_PRECONDITION, status.RESOURCE_EXHAUSTED, status.UNIMPLEMENTED];

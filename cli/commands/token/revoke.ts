@@ -8,11 +8,11 @@ import { emptyRevocationList, parseRevocationEntry } from '../../../shared/trust
 import { UsageError } from '../../command-error.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { readTokenFingerprint } from '../../options/token.js';
+import { abbreviationLength } from '../../presentation/tokens.js';
 import { secretsReminder } from '../../site/kubernetes/reminder.js';
 import { enclosingSite } from '../../site/layout.js';
 import { appendToList, readList } from '../../site/revocation-list.js';
 import type { Terminal } from '../../terminal.js';
-import { abbreviationLength } from './list.js';
 import { revokeStored } from './revoke-stored.js';
 
 export function addRevokeCommand(token: Command, terminal: Terminal): void {

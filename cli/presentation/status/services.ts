@@ -53,6 +53,7 @@ interface Component {
 /** By the kind of a problem, or of a fault that only a component's state shows. */
 const titles: Readonly<Record<string, string>> = {
   CREDENTIAL_EXPIRY: 'A credential expires soon.',
+  OPERATOR_EXPIRY: "An operator's certificate expires soon.",
   NODE_CREDENTIALS: "Nodes' credentials are overdue.",
   STORE_UNWRITABLE: 'The store cannot be written.',
   SIGNER_UNAVAILABLE: 'A credential is unusable.',
@@ -73,6 +74,12 @@ const titles: Readonly<Record<string, string>> = {
   WEBHOOK_FAILING: 'A webhook is failing.',
   EVENTS_LOST: 'Events are not being stored.',
   QUEUE_FULL: 'The queue is full.',
+};
+
+/** Replaces the title if the problem is critical. */
+const expiredTitles: Readonly<Record<string, string>> = {
+  CREDENTIAL_EXPIRY: 'A credential has expired.',
+  OPERATOR_EXPIRY: "An operator's certificate has expired.",
 };
 
 const checkLog = "Check the provisioner's log.";
@@ -177,13 +184,13 @@ function clusterFaults({ cluster, siteProblems }: GetStatusResponse): StyledText
 function problemEntries(mostSevereFirst: readonly SiteProblem[]): Entry[] {
   const entries = new Map<string, Entry>();
   for (const { kind, severity, message, members, advice } of mostSevereFirst) {
-    const hasExpired = kind === 'CREDENTIAL_EXPIRY' && severity === 'CRITICAL';
+    const expiredTitle = severity === 'CRITICAL' ? expiredTitles[kind] : undefined;
     const reporters = members.length > 0 ? ` (reported by ${printable(members.join(', '))})` : '';
     const entry = entries.get(kind + advice) ?? {
       topic: 'SERVICE',
       code: printable(kind),
       isSevere: severity !== 'WARNING',
-      title: hasExpired ? 'A credential has expired.' : (titles[kind] ?? 'The site has a problem.'),
+      title: expiredTitle ?? titles[kind] ?? 'The site has a problem.',
       details: [],
       advice: printable(advice),
     };

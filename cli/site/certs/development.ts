@@ -4,6 +4,7 @@ import { randomBytes, X509Certificate } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
+import { issuedDirectory } from '../../../shared/tls/issued-directory.js';
 import { type Role, roleUris } from '../../../shared/tls/roles.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
 import {
@@ -217,6 +218,3 @@ async function writePair(
   await writeAtomically({ path: key, text: keyPem, isPrivate: true }, force);
   await writeAtomically({ path: certificate, text: certificatePem, isPrivate: false }, force);
 }
-
-/** The directory in certs/ with the public certificates of colleagues, and those whose key was replaced. */
-export const issuedDirectory = 'operators';

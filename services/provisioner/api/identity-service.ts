@@ -10,6 +10,7 @@ import {
   IdentityServiceService,
   type ListIdentitiesResponse,
   type ListPendingMachinesResponse,
+  type NodeRemains,
   type Binding as WireBinding,
 } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
@@ -28,6 +29,7 @@ import { listBindings } from '../identity/bindings/bindings.js';
 import type { BindingCommands } from '../identity/bindings/commands.js';
 import type { EnrolmentSwitch } from '../identity/bindings/enrolment-switch.js';
 import { type KeyRefusals, maxPendingMachines } from '../identity/bindings/key-refusals.js';
+import { findRemains, type Remains, type RemainsSources } from '../identity/bindings/remains.js';
 import { type Binding, type NamePolicy, needsJwt, rebindableForMs } from '../model/binding.js';
 import type { KeyedStore } from '../store/keyed-store.js';
 import {
@@ -40,12 +42,12 @@ import {
 import { callerOf, withRpcErrors } from './control-status.js';
 import { served } from './rpcs.js';
 
-export interface IdentityServiceOptions extends Pick<NamePolicy, 'joinRules'> {
+export interface IdentityServiceOptions extends Pick<NamePolicy, 'joinRules'>, RemainsSources {
   readonly commands: BindingCommands;
   readonly keyRefusals: Pick<KeyRefusals, 'pending'>;
   readonly store: KeyedStore;
   readonly enrolmentSwitch: Pick<EnrolmentSwitch, 'allows'>;
-  readonly profiles?: Pick<ProfileSource, 'awaitReload' | 'status'> | undefined;
+  readonly profiles?: Pick<ProfileSource, 'awaitReload' | 'status' | 'current'> | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -111,9 +113,13 @@ export function identityService(options: IdentityServiceOptions): ServedService 
         overridesRevocation: overridesRevocation || undefined,
       };
     }),
-    retireIdentity: handler(nameSchema, async ({ identity }, by) => ({
-      binding: wire(identity, (await commands.retire(identity, by)).after),
-    })),
+    retireIdentity: handler(nameSchema, async ({ identity }, by) => {
+      const { after } = await commands.retire(identity, by);
+      return {
+        binding: wire(identity, after),
+        remains: toWireRemains(await findRemains(identity, after, options)),
+      };
+    }),
     forgetIdentity: handler(nameSchema, ({ identity }, by) => commands.forget(identity, by).then(() => ({}))),
     allowRebind: handler(rebindSchema, async ({ identity, duration }, by) => ({
       binding: wire(identity, (await commands.allowRebind(identity, duration, by)).after),
@@ -191,6 +197,15 @@ export function toWireBinding(
     retiredAt: retired && toTimestamp(retired.at),
     retiredBy: retired?.by ?? '',
     ephemeral: binding.ephemeralMs === undefined ? undefined : toDuration(binding.ephemeralMs),
+  };
+}
+
+function toWireRemains({ secrets, credentials, token, unchecked }: Remains): NodeRemains {
+  return {
+    secrets,
+    credentials: credentials.map((each) => ({ ...each, expiresAt: toTimestamp(each.expiresAt) })),
+    token: token && { ...token, expiresAt: optionalTimestamp(token.expiresAt) },
+    unchecked,
   };
 }
 

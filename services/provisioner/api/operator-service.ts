@@ -4,18 +4,23 @@ import { X509Certificate } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
 import {
+  type ListOperatorsResponse,
   type OperatorServiceServer,
   OperatorServiceService,
+  type RecordOperatorsResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/operators.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { unary } from '../../../shared/grpc/server/handler.js';
 import type { Tls } from '../../../shared/grpc/server/load-tls.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
+import { optionalTimestamp } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
 import { maxRevocations, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
 import type { TokenRevocations } from '../../../shared/trust/token-revocations.js';
 import { storableText } from '../history/records/storable-text.js';
+import type { OperatorDirectory } from '../operator/certificates/operator-directory.js';
 import type { Revocations } from '../operator/revocations.js';
 import { choices, parseRequest } from './arguments.js';
 import { callerOf } from './control-status.js';
@@ -31,21 +36,34 @@ const listSchema = z.object({
   tokenId: z.string().default(''),
 });
 
-/** @param member this provisioner's name in its cluster, if it has one */
-export function operatorService(
-  revocations: Revocations,
-  tls: Tls | undefined,
-  member: string | undefined,
-  log: Logger,
-  tokenRevocations?: TokenRevocations,
-): ServedService {
+const recordSchema = z.object({
+  certificates: choices(
+    z
+      .instanceof(Uint8Array)
+      .transform((der) => tryParseCertificate(Buffer.from(der)))
+      .pipe(z.instanceof(X509Certificate, { error: 'expected a certificate in DER' })),
+    100,
+  ).refine((list) => list.length > 0, 'is empty'),
+});
+
+export interface OperatorServiceOptions {
+  readonly revocations: Revocations;
+  /** Both are undefined if tls.mode is insecure. */
+  readonly tls: Tls | undefined;
+  readonly directory: OperatorDirectory | undefined;
+  /** This provisioner's name in its cluster, if it has one. */
+  readonly member: string | undefined;
+  /** Undefined if nodes need no token. */
+  readonly tokenRevocations: TokenRevocations | undefined;
+  readonly log: Logger;
+}
+
+export function operatorService(options: OperatorServiceOptions): ServedService {
+  const { revocations, tls, directory, member, tokenRevocations, log } = options;
   const implementation: OperatorServiceServer = {
     revokeOperator: unary(log, async (request: unknown, context) => {
       const { keyHashes, name } = parseRequest(revokeSchema, request);
-      if (tls === undefined) {
-        const message = 'cannot revoke a certificate: tls.mode is insecure, so callers need none';
-        throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'TLS_OFF' });
-      }
+      if (tls === undefined) throw tlsOff('revoke');
       if (keyHashes.includes(keySha256(new X509Certificate(tls.files.current.certificatePem)))) {
         const message = "cannot revoke the provisioner's own key; to withdraw it, replace the site CA";
         throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'SERVICE_KEY' });
@@ -67,6 +85,49 @@ export function operatorService(
       if (fingerprint === undefined) return { revoked };
       return { revoked, tokenRevoked: tokenRevocations?.find({ fingerprint, id }) !== undefined };
     }),
+    listOperators: unary(log, () => listOperators(directory)),
+    recordOperators: unary(log, (request: unknown) => recordOperators(directory, request)),
   };
   return served(OperatorServiceService, implementation);
+}
+
+async function listOperators(directory: OperatorDirectory | undefined): Promise<ListOperatorsResponse> {
+  if (directory === undefined) return { certificates: [], gaps: [] };
+  await directory.readFiles();
+  const failure = await directory.syncBriefly();
+  const { used, limit } = directory.size;
+  const gaps: string[] = [];
+  if (failure !== undefined) gaps.push(`the store: ${failure}`);
+  if (used >= limit)
+    gaps.push(`the list: it is full, and keeps only the ${limit} certificates that expire last`);
+  const certificates = directory.list().map(({ name, role, keyHash, state, ...times }) => ({
+    name,
+    role,
+    keyHash,
+    state,
+    validFrom: new Date(times.validFrom),
+    expiresAt: new Date(times.expiresAt),
+    lastUsedAt: optionalTimestamp(times.lastUsedAt),
+  }));
+  return { certificates, gaps };
+}
+
+async function recordOperators(
+  directory: OperatorDirectory | undefined,
+  request: unknown,
+): Promise<RecordOperatorsResponse> {
+  const { certificates } = parseRequest(recordSchema, request);
+  if (directory === undefined) throw tlsOff('record');
+  const ignored: number[] = [];
+  for (const [index, certificate] of certificates.entries())
+    if (!directory.addIssued(certificate)) ignored.push(index);
+  const failure = await directory.syncBriefly();
+  if (failure === undefined) return { ignored };
+  const message = `cannot store the certificates yet, so a restart can lose them: ${failure}`;
+  throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE' });
+}
+
+function tlsOff(verb: string): RpcError {
+  const message = `cannot ${verb} a certificate: tls.mode is insecure, so callers need none`;
+  return new RpcError(status.FAILED_PRECONDITION, message, { reason: 'TLS_OFF' });
 }

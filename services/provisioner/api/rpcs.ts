@@ -38,6 +38,7 @@ export type Route<Request, Response = unknown> =
         | 'PENDING'
         | 'PROBLEMS'
         | 'REVOKE'
+        | 'OPERATORS'
         | 'AUTHORITIES';
     }
   /**
@@ -190,6 +191,8 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
   ...declare(OperatorServiceService, {
     revokeOperator: { access: operators, limits: dialling, route: { to: 'ALL', merge: 'REVOKE' } },
     listRevokedOperators: { access: readers, limits: paged, route: any },
+    listOperators: { access: readers, limits: paged, route: { to: 'ALL', merge: 'OPERATORS' } },
+    recordOperators: { access: operators, limits: { maxCalls: 16, maxRequestBytes: 1 << 20 }, route: any },
   }),
   ...declare(TokenServiceService, {
     getNodeSettings: { access: admins, route: any },

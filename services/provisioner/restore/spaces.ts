@@ -17,6 +17,7 @@ import { tokenTimesSchema } from '../identity/bindings/token-uses.js';
 import { issuedTokenSchema } from '../identity/tokens/issued-tokens.js';
 import { approvalsSchema, laterApprovals } from '../model/ca-approvals.js';
 import { lineageOf, lineageSchema } from '../model/lineage.js';
+import { laterUsed, operatorCertificateSchema } from '../model/operator-certificate.js';
 import { noLogId } from '../model/restored.js';
 import { announcedSchema } from '../monitoring/problems/announcer.js';
 import { lastBackupSchema } from '../monitoring/problems/backup-probe.js';
@@ -39,6 +40,8 @@ const spaceRules: Readonly<Record<Exclude<SpaceName, typeof siteSpace>, SpaceRul
   'revoked-tokens': merged(revocationSchema, (backup) => backup),
   // A token that was issued after the backup is still valid, so an admin must be able to find it.
   'issued-tokens': merged(issuedTokenSchema, (backup) => backup),
+  // So is a certificate, which must stay revocable by name.
+  'operator-certificates': merged(operatorCertificateSchema, laterUsed),
   'revision-chunks': fromBackup(chunkSchema),
   // No command returns a value, so only a restore can bring back one that was replaced by mistake.
   secrets: fromBackup(storedSecretSchema),

@@ -16,6 +16,7 @@ import { type SizeLimit, sizeLimits } from '../monitoring/problems/size-limits.j
 import type { StoreProbe } from '../monitoring/problems/store-probe.js';
 import type { Overview } from '../monitoring/status/overview.js';
 import type { Webhooks } from '../monitoring/webhooks/webhooks.js';
+import type { OperatorDirectory } from '../operator/certificates/operator-directory.js';
 import type { Revocations } from '../operator/revocations.js';
 import type { HealthCache } from '../selection/health-cache.js';
 import { StoreError } from '../store/log-store.js';
@@ -31,6 +32,7 @@ interface WatchedProvisioner {
   readonly records: NodeRecords;
   readonly nodeKeys: NodeKeys;
   readonly issuedTokens: IssuedTokens;
+  readonly operatorDirectory: OperatorDirectory | undefined;
   readonly revocations: { readonly tokens: Revocations };
   readonly rolloutSite: { readonly presence: PresenceProbe };
 }
@@ -85,6 +87,11 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
   void every(500, async () => webhooks.refresh());
   void every(15_000, () => provisioner.rolloutSite.presence.poll());
   void every(60_000, () => provisioner.issuedTokens.count());
+  const { operatorDirectory } = provisioner;
+  if (operatorDirectory) {
+    void every(10_000, () => operatorDirectory.readFiles());
+    void every(1_000, () => operatorDirectory.poll());
+  }
   // The metrics and the problems cannot wait for this.
   void every(5_000, () => provisioner.health.current());
   void every(5_000, () => announcer.announce());
@@ -102,7 +109,7 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
 /** Returns the site's current sizes, and the polled ones as of the last poll. */
 export function measureSite(
   config: ProvisionerConfig,
-  { records, nodeKeys, issuedTokens, revocations, rolloutSite }: WatchedProvisioner,
+  { records, nodeKeys, issuedTokens, operatorDirectory, revocations, rolloutSite }: WatchedProvisioner,
   profiles: Pick<ProfileSource, 'status'> | undefined,
   { view, self }: OpenCluster['membership'],
 ): SizeLimit[] {
@@ -116,6 +123,7 @@ export function measureSite(
     profiles: profiles?.status.sizes ?? [],
     discoveries: rolloutSite.presence.capacities,
     issuedTokens: { used: issuedTokens.lastCount, limit: maxIssuedTokens },
+    operators: operatorDirectory?.size,
     revokedTokens: revocations.tokens.all.size,
   });
 }

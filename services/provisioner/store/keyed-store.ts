@@ -13,6 +13,7 @@ export type SpaceName =
   | 'failed-content'
   | 'forgotten'
   | 'issued-tokens'
+  | 'operator-certificates'
   | 'revision-chunks'
   | 'revoked-operators'
   | 'revoked-tokens'
@@ -21,6 +22,9 @@ export type SpaceName =
   | 'rollouts'
   | 'secrets'
   | 'uses';
+
+/** A provisioner fills this space on its own, so its entries do not show that a store has been used. */
+export const callersSpace = 'operator-certificates' satisfies SpaceName;
 
 export type SiteKey =
   | 'approved-cas'

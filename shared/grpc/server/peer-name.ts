@@ -1,5 +1,6 @@
 // Extracts a display name from a caller's certificate. It is never used for authorisation.
 
+import type { X509Certificate } from 'node:crypto';
 import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { printable } from '../../telemetry/printable.js';
 
@@ -16,8 +17,16 @@ const maxNameLength = 64;
  * @returns an empty string if there is no certificate or no common name
  */
 export function certificateName(context: AuthContext): string {
-  // Node.js returns an array for several common names, and no subject if it cannot parse the certificate.
-  const commonNames: unknown = context.sslPeerCertificate?.subject?.CN;
+  return displayName(context.sslPeerCertificate?.subject?.CN);
+}
+
+/** Returns the name that {@link certificateName} gives the certificate's holder in a call. */
+export function holderName(certificate: X509Certificate): string {
+  return displayName(certificate.toLegacyObject().subject?.CN);
+}
+
+/** Node.js returns an array for several common names, and no subject if it cannot parse the certificate. */
+function displayName(commonNames: unknown): string {
   const [name]: unknown[] = Array.isArray(commonNames) ? commonNames : [commonNames];
   if (typeof name !== 'string') return '';
   const characters = [...name.trim()];

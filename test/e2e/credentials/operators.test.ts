@@ -1,11 +1,12 @@
-// Adds an operator to running services, and revokes it.
+// Adds operators to running services, and revokes them.
 
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { withDiscovery } from '../../../cli/connection/connect.js';
 import { WatchNodesRequest } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { operate } from '../../support/e2e/fleet-command.js';
+import { nodeName, productionSite } from '../../support/e2e/production-site.js';
 import { prepareStack } from '../../support/e2e/workspace.js';
 import { slipway, testFolder } from '../../support/fakes/fake-terminal.js';
 
@@ -50,4 +51,49 @@ test('a revoked operator loses its streams and calls on both services, also afte
   await stack.start('provisioner');
   expect(await colleague('resume')).toBe(5);
   await expect.poll(() => colleague('nodes'), { timeout: 30_000, interval: 500 }).toBe(5);
+}, 180_000);
+
+test('an admin with only an access file removes a colleague and a node, and follows the printed steps', async () => {
+  const site = await productionSite();
+  const { ok, hasProblems, shows, boot } = site;
+  site.start();
+  await hasProblems(['ENROLMENT_CLOSED', 'NO_REVISION']);
+  await ok('identity', 'open');
+  mkdirSync(join(site.site, 'secrets/wg'), { recursive: true });
+  writeFileSync(join(site.site, 'secrets/wg', nodeName), 'own value', { mode: 0o600 });
+  const profile = {
+    name: 'web',
+    match: { identity: 'web.*' },
+    certificate: { directory: 'tls' },
+    secrets: ['wg'],
+  };
+  const files = [{ path: 'wg.key', content: '{{ secrets.wg }}' }];
+  writeFileSync(join(site.site, 'profiles.yaml'), JSON.stringify({ profiles: [{ ...profile, files }] }));
+  await site.apply();
+  const laptop = async (name: string) => {
+    const env = { HOME: testFolder() };
+    const file = join(env.HOME, 'access.json');
+    await ok('operator', 'add', name, '--admin', '--output', file);
+    await slipway(['context', 'import', file], { env });
+    return (...argv: string[]) => slipway(argv, { env });
+  };
+  const stayer = await laptop('stayer');
+  const leaver = await laptop('leaver');
+  const unusedRenewal = await laptop('leaver');
+  boot('web', (await leaver('user-data', '--uses', '3')).out);
+  await shows(nodeName, 'fleet', '--state', 'confirmed');
+
+  expect((await stayer('operator', 'list')).out).toMatch(/leaver has 1 live token:\n.* 2 uses left/);
+  const retired = await stayer('identity', 'retire', nodeName);
+  expect(retired.out).toMatch(/TLS certificate is valid until .*secrets_dir: wg\/web.*2 more machines/s);
+  expect(await stayer('identity', 'retire', nodeName)).toEqual(retired);
+
+  // On a busy machine, discovery may confirm too late for the first attempt.
+  const revoke = () => stayer('operator', 'revoke', 'leaver');
+  await expect.poll(async () => (await revoke()).code, { timeout: 30_000 }).toBe(0);
+  expect([(await leaver('status')).code, (await unusedRenewal('status')).code]).toEqual([5, 5]);
+  const step = /slipway (token revoke .*)/.exec((await revoke()).out)?.[1]?.split(' ') ?? [];
+  await expect.poll(async () => (await stayer(...step)).code, { timeout: 30_000 }).toBe(0);
+  expect((await revoke()).out).toContain('no live token');
+  expect((await stayer('identity', 'retire', nodeName)).out).not.toContain('Its token');
 }, 180_000);

@@ -9,6 +9,7 @@ import { type Route, rpcs } from '../rpcs.js';
 import { listClusterAuthorities } from './cluster-authorities.js';
 import { listClusterHosts } from './cluster-hosts.js';
 import { listClusterPending, listClusterProblems } from './cluster-lists.js';
+import { listClusterOperators } from './cluster-operators.js';
 import { changeClusterPause, pauseFollower } from './cluster-pause.js';
 import { revokeInCluster } from './cluster-revocation.js';
 import { getClusterStatus } from './cluster-status.js';
@@ -23,6 +24,7 @@ const mergers = {
   HOSTS: listClusterHosts,
   PAUSE: changeClusterPause,
   REVOKE: revokeInCluster,
+  OPERATORS: listClusterOperators,
   WEBHOOKS: listClusterWebhooks,
   PENDING: listClusterPending,
   PROBLEMS: listClusterProblems,

@@ -270,8 +270,9 @@ export class Bindings {
 
 /** Returns the binding that retires a name. */
 export function asRetired(current: Binding | undefined, retired: Retirement): NewBinding {
-  const { nodeKey, boundAt, token, approvedBy } = current ?? {};
-  return { nodeKey, boundAt, token, approvedBy, retired };
+  const { nodeKey, boundAt, token, claims, approvedBy } = current ?? {};
+  // The claims show how long the node's token remains usable.
+  return { nodeKey, boundAt, token, claims, approvedBy, retired };
 }
 
 /**

@@ -7,6 +7,10 @@ export const problemKinds = {
     'CRITICAL',
     'Run `slipway certs renew` if `slipway init` created it. Otherwise renew it at its issuer.',
   ],
+  OPERATOR_EXPIRY: [
+    'WARNING',
+    "Run `slipway operator add NAME` on the site's host, give the holder the new files, and restart any program that streams events with the old ones. If the access is no longer needed, run `slipway operator revoke NAME`.",
+  ],
   NODE_CREDENTIALS: [
     'WARNING',
     'Run `slipway why` for the nodes that `slipway status` names, and retire those that are gone.',

@@ -102,6 +102,7 @@ const roomy: SizeSources = {
 test.each<[Partial<SizeSources>, string[]]>([
   [{}, []],
   [{ member: 'standby', share: 0 }, []],
+  [{ operators: { used: 8, limit: 10 } }, ['WARNING operator certificates']],
   [{ records: 800 }, ['WARNING records.max_count']],
   [{ bindings: 950 }, ['URGENT records.max_count']],
   [{ member: 'a', share: 0.5, records: 400 }, ['WARNING records.max_count']],

@@ -12,6 +12,7 @@ import type { Breaker } from '../../fleet/breaker.js';
 import type { EventStore } from '../../history/events/log/event-store.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
 import { type EnrolmentClosure, enrolmentClosures } from '../../model/binding.js';
+import type { ListedOperator } from '../../model/operator-certificate.js';
 import type { SiteProblem } from '../../model/problem.js';
 import type { DatabaseHealth } from '../../store/database-health.js';
 import type { CopyGuard } from '../../transport/sightings/copy-guard.js';
@@ -19,6 +20,7 @@ import type { Sightings } from '../../transport/sightings/sightings.js';
 import type { CredentialState, StaleFile } from '../status/credentials.js';
 import type { Webhooks } from '../webhooks/webhooks.js';
 import { type ProblemKind, problemKinds } from './kinds.js';
+import { operatorExpiries } from './operator-expiry.js';
 import type { SizeLimit } from './size-limits.js';
 
 /** The sources that need I/O, which the fault simulation omits. */
@@ -28,6 +30,7 @@ export interface PolledSources {
   readonly peerSettings?: Pick<PeerSettings, 'differences'>;
   readonly backups?: { readonly whyOverdue: string | undefined };
   readonly copyGuard?: Pick<CopyGuard, 'whyHalted' | 'isChecking'>;
+  readonly operators?: readonly ListedOperator[];
   readonly sizes?: readonly SizeLimit[];
   readonly webhooks?: Pick<Webhooks, 'all'>;
   readonly rollouts?: readonly {
@@ -63,6 +66,10 @@ const blocking = { blocksReadiness: true } as const;
 
 /** A missing directory must not cause an event for each of its secrets. */
 const maxSecretProblems = 10;
+/** Certificates expire together if their CA's expiry has limited them. */
+const maxOperatorProblems = 10;
+/** The certificates that `slipway init` creates. */
+const siteOwnNames = ['operator', 'viewer'];
 const applyBeforeOpening = {
   advice:
     'Check the bindings, publish the latest profiles with `slipway apply`, then run `slipway identity open`.',
@@ -94,6 +101,7 @@ export function findProblems(sources: ProblemSources, now: number): FoundProblem
     ...discoveryProblems(sources),
     ...storeProblems(sources),
     ...credentialProblems(sources, now),
+    ...operatorProblems(sources, now),
     ...nodeProblems(sources),
     ...enrolmentProblems(sources),
     ...provisioningProblems(sources),
@@ -181,6 +189,26 @@ function credentialProblems(
         name,
         why && `${name}: ${why}`,
       ),
+    ),
+  ];
+}
+
+function operatorProblems({ operators = [], expiries }: ProblemSources, now: number): FoundProblem[] {
+  const all = operatorExpiries(operators, expiries?.validities ?? [], now);
+  const others = all.length - maxOperatorProblems;
+  return [
+    ...all.slice(0, maxOperatorProblems).flatMap(({ subject, message, severity, word }) => {
+      const [, advice] = problemKinds[siteOwnNames.includes(word) ? 'CREDENTIAL_EXPIRY' : 'OPERATOR_EXPIRY'];
+      return problem('OPERATOR_EXPIRY', subject, message, {
+        severity,
+        advice: advice.replaceAll('NAME', word),
+      });
+    }),
+    ...problem(
+      'OPERATOR_EXPIRY',
+      'other certificates',
+      others > 0 &&
+        `"slipway operator list" shows ${count(others, 'more certificate')} in use and near expiry`,
     ),
   ];
 }

@@ -24,6 +24,8 @@ export interface SizeSources {
   readonly discoveries: readonly Pick<InstanceCapacity, 'address' | 'nodes' | 'maxNodes'>[];
   readonly issuedTokens: Pick<ProfileSize, 'used' | 'limit'>;
   readonly revokedTokens: number;
+  /** Undefined if tls.mode is insecure. */
+  readonly operators?: Pick<ProfileSize, 'used' | 'limit'> | undefined;
 }
 
 export function sizeLimits(sources: SizeSources): SizeLimit[] {
@@ -52,7 +54,15 @@ export function sizeLimits(sources: SizeSources): SizeLimit[] {
       limit: maxRevocations,
       advice: 'List further tokens in the `revoked_tokens` file.',
     },
+    ...operatorLimits(sources),
   ];
+}
+
+function operatorLimits({ operators }: SizeSources): SizeLimit[] {
+  if (operators === undefined) return [];
+  const advice =
+    'Issue fewer certificates, or give them a shorter validity. At the limit, `slipway operator revoke NAME` can miss those that expire first.';
+  return [{ ...operators, subject: 'operator certificates', name: 'operator certificates', advice }];
 }
 
 /** Each member enforces its own share of `records.max_count`. */

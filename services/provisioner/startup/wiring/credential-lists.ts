@@ -1,16 +1,25 @@
-// Builds the stored lists of credentials: revoked operators, revoked tokens and issued tokens.
+// Builds the stored lists of credentials: operators, revoked operators, revoked tokens and issued tokens.
 
+import { compileRoles } from '../../../../shared/tls/roles.js';
 import { type SignerSources, signLimitedToken } from '../../credentials/tokens/limited-token-signer.js';
 import { IssuedTokens } from '../../identity/tokens/issued-tokens.js';
 import type { RevocationKind } from '../../model/revocation.js';
+import { IssuedFiles } from '../../operator/certificates/issued-files.js';
+import { KnownCertificates } from '../../operator/certificates/known-certificates.js';
+import { OperatorDirectory } from '../../operator/certificates/operator-directory.js';
 import { Revocations } from '../../operator/revocations.js';
 import type { Base } from './base.js';
 import type { Network } from './transport.js';
 
 export function createCredentialLists(
-  { config, trust, keyedStore: store, events, clock }: Base,
+  base: Base,
   { sightings }: Network,
-): { revocations: Record<RevocationKind, Revocations>; issuedTokens: IssuedTokens } {
+): {
+  revocations: Record<RevocationKind, Revocations>;
+  issuedTokens: IssuedTokens;
+  operatorDirectory: OperatorDirectory | undefined;
+} {
+  const { config, trust, keyedStore: store, events, clock } = base;
   const common = { store, discovery: sightings, events, clock };
   const operators = new Revocations({ ...common, kind: 'operators', enforced: trust.tls?.revoked.published });
   const tokens = new Revocations({ ...common, kind: 'tokens', enforced: trust.tokenRevocations });
@@ -29,5 +38,22 @@ export function createCredentialLists(
     events,
     clock,
   });
-  return { revocations: { operators, tokens }, issuedTokens };
+  return {
+    revocations: { operators, tokens },
+    issuedTokens,
+    operatorDirectory: createOperatorDirectory(base),
+  };
+}
+
+function createOperatorDirectory({ config, trust, keyedStore, clock }: Base): OperatorDirectory | undefined {
+  const { tls } = trust;
+  if (tls === undefined || config.tls.ca === undefined) return undefined;
+  return new OperatorDirectory({
+    known: new KnownCertificates({ store: keyedStore, clock }),
+    files: new IssuedFiles(config.tls.ca),
+    caPem: () => tls.files.current.caPem,
+    rolesOf: compileRoles(config.tls.roles),
+    revoked: tls.revoked,
+    clock,
+  });
 }

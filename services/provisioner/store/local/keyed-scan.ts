@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { KeyedRow } from '../keyed-rows.js';
+import { callersSpace } from '../keyed-store.js';
 import type { ReportBytes, StoreBatch } from '../transfer.js';
 import { DigestTable } from './digest-table.js';
 import { JournalScan } from './journal-scan.js';
@@ -44,5 +45,21 @@ export class KeyedScan extends JournalScan<Entry> {
     for await (const changes of this.selected<{ readonly entry: KeyedRow }>(report))
       yield { rows: changes.map(({ entry }) => entry) };
     yield { counters: [...this.#counters].map(([key, used]) => ({ key, used })) };
+  }
+}
+
+/** Returns true if the journal is damaged, or has any entry or counter apart from the provisioner's callers. */
+export async function hasKeyedData(dataDir: string): Promise<boolean> {
+  const scan = new KeyedScan(dataDir);
+  const ignore = () => {};
+  try {
+    await scan.index({ log: { warn: ignore }, salvages: false }, ignore);
+    for await (const { rows = [], counters = [] } of scan.batches(ignore))
+      if (counters.length > 0 || rows.some(({ space }) => space !== callersSpace)) return true;
+    return false;
+  } catch {
+    return true;
+  } finally {
+    await scan.close();
   }
 }

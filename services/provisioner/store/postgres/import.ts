@@ -91,7 +91,7 @@ export async function copyInto(transaction: Queryable, source: ImportSource): Pr
   await transaction.query(`delete from ${schema}.partitions`);
   // They would also cause a gap in the imported log.
   await transaction.query(`delete from ${schema}.members`);
-  // Only the members' problems and their lineage can be left in these tables.
+  // Only the members' problems, their lineage and their callers can be left in these tables.
   for (const table of ['events', 'keyed']) await transaction.query(`delete from ${schema}.${table}`);
   // A check-in that raced with the deletion of its record can be left here.
   await transaction.query(`delete from ${schema}.node_activity`);

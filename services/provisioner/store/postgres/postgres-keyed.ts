@@ -2,7 +2,13 @@
 
 import { partitionOf } from '../../model/partition.js';
 import { isStorableName, type KeyedContents, type KeyedRow, newRow, toEntry } from '../keyed-rows.js';
-import type { KeyedEntry, KeyedStore, PutOptions, PutResult } from '../keyed-store.js';
+import {
+  callersSpace,
+  type KeyedEntry,
+  type KeyedStore,
+  type PutOptions,
+  type PutResult,
+} from '../keyed-store.js';
 import type { Database, Queryable } from './database.js';
 import { chunks, perStatement } from './postgres-records.js';
 
@@ -122,9 +128,10 @@ export class PostgresKeyedStore implements KeyedStore<string> {
 export async function hasKeyedData(database: Queryable): Promise<boolean> {
   const { schema } = database;
   const text = `select where exists (
-                  select from ${schema}.keyed where (space, key) not in (('site', 'problems'), ('site', 'lineage')))
+                  select from ${schema}.keyed
+                  where space <> $1 and (space, key) not in (('site', 'problems'), ('site', 'lineage')))
                 or exists (select from ${schema}.counters)`;
-  return (await database.query(text)).length > 0;
+  return (await database.query(text, [callersSpace])).length > 0;
 }
 
 /** Inserts entries, with their versions, and counters that the store does not have. */

@@ -7,6 +7,7 @@ import { replaceFile, syncFolder } from '../../../../shared/files/replace-file.j
 import { StartError } from '../../../../shared/process/start-error.js';
 import { makeLockFile, tryToWrite } from '../local/disk.js';
 import { createKeyedJournal, extendKeyedJournal } from '../local/keyed-journal.js';
+import { hasKeyedData } from '../local/keyed-scan.js';
 import { LmdbFile } from '../local/lmdb-file.js';
 import { LmdbStore } from '../local/lmdb-store.js';
 import {
@@ -57,9 +58,9 @@ export async function withOldStores<T>(
     return undefined;
   });
   try {
-    const used = ['keyed.journal', 'nodes.journal', 'paused.json', ...(log?.last === 0 ? [] : ['events'])];
+    const used = ['nodes.journal', 'paused.json', ...(log?.last === 0 ? [] : ['events'])];
     const isUsed = used.some((name) => existsSync(join(dataDir, name)));
-    return await use(isUsed);
+    return await use(isUsed || (await hasKeyedData(dataDir)));
   } finally {
     await log?.close();
   }

@@ -183,7 +183,49 @@ export interface RetireIdentityRequest {
 /** The result of a retirement. */
 export interface RetireIdentityResponse {
   /** The binding after the call. */
-  binding: Binding | undefined;
+  binding:
+    | Binding
+    | undefined;
+  /** What the retirement has not withdrawn. Not set by releases before 0.6.0. */
+  remains: NodeRemains | undefined;
+}
+
+/** The secrets and credentials that outlast a node's retirement. */
+export interface NodeRemains {
+  /** The names of the secrets of the current profiles that have a value for this node alone, sorted. */
+  secrets: string[];
+  /** The unexpired certificates and server tokens that the site is known to have sent to the node. */
+  credentials: RemainingCredential[];
+  /** The token that enrolled the node, unless it is known to be revoked, expired or exhausted. */
+  token:
+    | RemainingToken
+    | undefined;
+  /** Each part that could not be checked, with the cause, as text for people. */
+  unchecked: string[];
+}
+
+/** A credential of a retired node. */
+export interface RemainingCredential {
+  /** SERVER_TOKEN, TLS_CERTIFICATE, SSH_HOST_CERTIFICATE or HELPER_CERTIFICATE. */
+  kind: string;
+  /** As in IssuedCertificate. */
+  name: string;
+  /** The latest end of validity among its known copies. */
+  expiresAt: Date | undefined;
+}
+
+/** The provisioning token of a retired node. */
+export interface RemainingToken {
+  /** As in Binding. */
+  fingerprint: string;
+  /** False if the site no longer has the token's claims, so that it may have expired or have no use left. */
+  termsKnown: boolean;
+  /** Unset if it never expires, or if its terms are unknown. */
+  expiresAt:
+    | Date
+    | undefined;
+  /** How many more nodes it may enrol. Not set if it has no such limit, or if its terms are unknown. */
+  usesLeft?: number | undefined;
 }
 
 /** The request for ForgetIdentity. */
@@ -1083,13 +1125,16 @@ export const RetireIdentityRequest: MessageFns<RetireIdentityRequest> = {
 };
 
 function createBaseRetireIdentityResponse(): RetireIdentityResponse {
-  return { binding: undefined };
+  return { binding: undefined, remains: undefined };
 }
 
 export const RetireIdentityResponse: MessageFns<RetireIdentityResponse> = {
   encode(message: RetireIdentityResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.binding !== undefined) {
       Binding.encode(message.binding, writer.uint32(10).fork()).join();
+    }
+    if (message.remains !== undefined) {
+      NodeRemains.encode(message.remains, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1115,6 +1160,14 @@ export const RetireIdentityResponse: MessageFns<RetireIdentityResponse> = {
             message.binding = Binding.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.remains = NodeRemains.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1135,6 +1188,272 @@ export const RetireIdentityResponse: MessageFns<RetireIdentityResponse> = {
     message.binding = (object.binding !== undefined && object.binding !== null)
       ? Binding.fromPartial(object.binding)
       : undefined;
+    message.remains = (object.remains !== undefined && object.remains !== null)
+      ? NodeRemains.fromPartial(object.remains)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNodeRemains(): NodeRemains {
+  return { secrets: [], credentials: [], token: undefined, unchecked: [] };
+}
+
+export const NodeRemains: MessageFns<NodeRemains> = {
+  encode(message: NodeRemains, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.secrets ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.credentials ?? []) {
+      RemainingCredential.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.token !== undefined) {
+      RemainingToken.encode(message.token, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.unchecked ?? []) {
+      writer.uint32(34).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeRemains {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeRemains();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.secrets.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.credentials.push(RemainingCredential.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.token = RemainingToken.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.unchecked.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeRemains>): NodeRemains {
+    return NodeRemains.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeRemains>): NodeRemains {
+    const message = createBaseNodeRemains();
+    message.secrets = object.secrets?.map((e) => e) || [];
+    message.credentials = object.credentials?.map((e) => RemainingCredential.fromPartial(e)) || [];
+    message.token = (object.token !== undefined && object.token !== null)
+      ? RemainingToken.fromPartial(object.token)
+      : undefined;
+    message.unchecked = object.unchecked?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseRemainingCredential(): RemainingCredential {
+  return { kind: "", name: "", expiresAt: undefined };
+}
+
+export const RemainingCredential: MessageFns<RemainingCredential> = {
+  encode(message: RemainingCredential, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== undefined && message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.name !== undefined && message.name !== "") {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.expiresAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemainingCredential {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemainingCredential();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RemainingCredential>): RemainingCredential {
+    return RemainingCredential.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RemainingCredential>): RemainingCredential {
+    const message = createBaseRemainingCredential();
+    message.kind = object.kind ?? "";
+    message.name = object.name ?? "";
+    message.expiresAt = object.expiresAt ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRemainingToken(): RemainingToken {
+  return { fingerprint: "", termsKnown: false, expiresAt: undefined, usesLeft: undefined };
+}
+
+export const RemainingToken: MessageFns<RemainingToken> = {
+  encode(message: RemainingToken, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.fingerprint !== undefined && message.fingerprint !== "") {
+      writer.uint32(10).string(message.fingerprint);
+    }
+    if (message.termsKnown !== undefined && message.termsKnown !== false) {
+      writer.uint32(16).bool(message.termsKnown);
+    }
+    if (message.expiresAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(26).fork()).join();
+    }
+    if (message.usesLeft !== undefined) {
+      writer.uint32(32).uint32(message.usesLeft);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemainingToken {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemainingToken();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.fingerprint = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.termsKnown = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.usesLeft = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RemainingToken>): RemainingToken {
+    return RemainingToken.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RemainingToken>): RemainingToken {
+    const message = createBaseRemainingToken();
+    message.fingerprint = object.fingerprint ?? "";
+    message.termsKnown = object.termsKnown ?? false;
+    message.expiresAt = object.expiresAt ?? undefined;
+    message.usesLeft = object.usesLeft ?? undefined;
     return message;
   },
 };

@@ -21,7 +21,7 @@ export const protobufPackage = "slipway.provisioner.v1";
 
 export const protobufFileName = "slipway/provisioner/v1/operators.proto";
 
-/** The API that revokes the certificates of operators and viewers. */
+/** The API that lists and revokes the certificates of admins, operators and viewers. */
 
 /** The request for RevokeOperator. */
 export interface RevokeOperatorRequest {
@@ -76,6 +76,55 @@ export interface RevokedOperator {
   by: string;
   /** When it was revoked. */
   time: Date | undefined;
+}
+
+/** The request for ListOperators. */
+export interface ListOperatorsRequest {
+}
+
+/** The result of ListOperators. */
+export interface ListOperatorsResponse {
+  /** In any order. */
+  certificates: OperatorCertificate[];
+  /** Each reason why certificates may be missing, such as a member that has not answered, as text for people. */
+  gaps: string[];
+}
+
+/** The certificate of an admin, an operator or a viewer. A key has several if it was renewed. */
+export interface OperatorCertificate {
+  /** The common name, as in events and in TokenSummary.issued_by. It can be empty. */
+  name: string;
+  /** Its highest role: admin, operator or viewer. */
+  role: string;
+  /** As in RevokeOperatorRequest, in lower case. */
+  keyHash: string;
+  /** VALID, EXPIRED, REVOKED, or CA_DROPPED if its issuer is no longer in tls.ca. */
+  state: string;
+  /** The start of its validity. */
+  validFrom:
+    | Date
+    | undefined;
+  /** The end of its validity. */
+  expiresAt:
+    | Date
+    | undefined;
+  /** Its last call to a member. Unset if none is known. */
+  lastUsedAt: Date | undefined;
+}
+
+/** The request for RecordOperators. */
+export interface RecordOperatorsRequest {
+  /** From 1 to 100 certificates in DER. */
+  certificates: Buffer[];
+}
+
+/** The result of RecordOperators. */
+export interface RecordOperatorsResponse {
+  /**
+   * The index of each certificate that was ignored, because no CA in tls.ca has signed it for an admin, an operator or a
+   * viewer.
+   */
+  ignored: number[];
 }
 
 function createBaseRevokeOperatorRequest(): RevokeOperatorRequest {
@@ -437,6 +486,375 @@ export const RevokedOperator: MessageFns<RevokedOperator> = {
   },
 };
 
+function createBaseListOperatorsRequest(): ListOperatorsRequest {
+  return {};
+}
+
+export const ListOperatorsRequest: MessageFns<ListOperatorsRequest> = {
+  encode(_: ListOperatorsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListOperatorsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListOperatorsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListOperatorsRequest>): ListOperatorsRequest {
+    return ListOperatorsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<ListOperatorsRequest>): ListOperatorsRequest {
+    const message = createBaseListOperatorsRequest();
+    return message;
+  },
+};
+
+function createBaseListOperatorsResponse(): ListOperatorsResponse {
+  return { certificates: [], gaps: [] };
+}
+
+export const ListOperatorsResponse: MessageFns<ListOperatorsResponse> = {
+  encode(message: ListOperatorsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.certificates ?? []) {
+      OperatorCertificate.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.gaps ?? []) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListOperatorsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListOperatorsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.certificates.push(OperatorCertificate.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.gaps.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListOperatorsResponse>): ListOperatorsResponse {
+    return ListOperatorsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListOperatorsResponse>): ListOperatorsResponse {
+    const message = createBaseListOperatorsResponse();
+    message.certificates = object.certificates?.map((e) => OperatorCertificate.fromPartial(e)) || [];
+    message.gaps = object.gaps?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseOperatorCertificate(): OperatorCertificate {
+  return {
+    name: "",
+    role: "",
+    keyHash: "",
+    state: "",
+    validFrom: undefined,
+    expiresAt: undefined,
+    lastUsedAt: undefined,
+  };
+}
+
+export const OperatorCertificate: MessageFns<OperatorCertificate> = {
+  encode(message: OperatorCertificate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== undefined && message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.role !== undefined && message.role !== "") {
+      writer.uint32(18).string(message.role);
+    }
+    if (message.keyHash !== undefined && message.keyHash !== "") {
+      writer.uint32(26).string(message.keyHash);
+    }
+    if (message.state !== undefined && message.state !== "") {
+      writer.uint32(34).string(message.state);
+    }
+    if (message.validFrom !== undefined) {
+      Timestamp.encode(toTimestamp(message.validFrom), writer.uint32(42).fork()).join();
+    }
+    if (message.expiresAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(50).fork()).join();
+    }
+    if (message.lastUsedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.lastUsedAt), writer.uint32(58).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OperatorCertificate {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOperatorCertificate();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.role = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.keyHash = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.validFrom = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.lastUsedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<OperatorCertificate>): OperatorCertificate {
+    return OperatorCertificate.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<OperatorCertificate>): OperatorCertificate {
+    const message = createBaseOperatorCertificate();
+    message.name = object.name ?? "";
+    message.role = object.role ?? "";
+    message.keyHash = object.keyHash ?? "";
+    message.state = object.state ?? "";
+    message.validFrom = object.validFrom ?? undefined;
+    message.expiresAt = object.expiresAt ?? undefined;
+    message.lastUsedAt = object.lastUsedAt ?? undefined;
+    return message;
+  },
+};
+
+function createBaseRecordOperatorsRequest(): RecordOperatorsRequest {
+  return { certificates: [] };
+}
+
+export const RecordOperatorsRequest: MessageFns<RecordOperatorsRequest> = {
+  encode(message: RecordOperatorsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.certificates ?? []) {
+      writer.uint32(10).bytes(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RecordOperatorsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecordOperatorsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.certificates.push(Buffer.from(reader.bytes()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RecordOperatorsRequest>): RecordOperatorsRequest {
+    return RecordOperatorsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RecordOperatorsRequest>): RecordOperatorsRequest {
+    const message = createBaseRecordOperatorsRequest();
+    message.certificates = object.certificates?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseRecordOperatorsResponse(): RecordOperatorsResponse {
+  return { ignored: [] };
+}
+
+export const RecordOperatorsResponse: MessageFns<RecordOperatorsResponse> = {
+  encode(message: RecordOperatorsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.ignored !== undefined && message.ignored.length !== 0) {
+      writer.uint32(10).fork();
+      for (const v of message.ignored ?? []) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RecordOperatorsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecordOperatorsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag === 8) {
+              message.ignored.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 10) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.ignored.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RecordOperatorsResponse>): RecordOperatorsResponse {
+    return RecordOperatorsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RecordOperatorsResponse>): RecordOperatorsResponse {
+    const message = createBaseRecordOperatorsResponse();
+    message.ignored = object.ignored?.map((e) => e) || [];
+    return message;
+  },
+};
+
 /** Served by the provisioner. */
 export type OperatorServiceService = typeof OperatorServiceService;
 export const OperatorServiceService = {
@@ -468,6 +886,36 @@ export const OperatorServiceService = {
       Buffer.from(ListRevokedOperatorsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListRevokedOperatorsResponse => ListRevokedOperatorsResponse.decode(value),
   },
+  /**
+   * Lists up to 5,000 certificates that the site has issued, or that have called a member, until seven days after their
+   * expiry. Requires the viewer or operator role. The list is empty if tls.mode is insecure.
+   */
+  listOperators: {
+    path: "/slipway.provisioner.v1.OperatorService/ListOperators" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListOperatorsRequest): Buffer => Buffer.from(ListOperatorsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListOperatorsRequest => ListOperatorsRequest.decode(value),
+    responseSerialize: (value: ListOperatorsResponse): Buffer =>
+      Buffer.from(ListOperatorsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListOperatorsResponse => ListOperatorsResponse.decode(value),
+  },
+  /**
+   * Adds certificates to that list before their first call. It grants no access, and is idempotent. Requires the
+   * operator role. Fails with UNAVAILABLE and the reason STORE_UNAVAILABLE if they are not stored yet, or with
+   * FAILED_PRECONDITION and the reason TLS_OFF.
+   */
+  recordOperators: {
+    path: "/slipway.provisioner.v1.OperatorService/RecordOperators" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RecordOperatorsRequest): Buffer =>
+      Buffer.from(RecordOperatorsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RecordOperatorsRequest => RecordOperatorsRequest.decode(value),
+    responseSerialize: (value: RecordOperatorsResponse): Buffer =>
+      Buffer.from(RecordOperatorsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RecordOperatorsResponse => RecordOperatorsResponse.decode(value),
+  },
 } as const;
 
 export interface OperatorServiceServer extends UntypedServiceImplementation {
@@ -479,6 +927,17 @@ export interface OperatorServiceServer extends UntypedServiceImplementation {
   revokeOperator: handleUnaryCall<RevokeOperatorRequest, RevokeOperatorResponse>;
   /** Lists the keys that RevokeOperator has revoked. Requires the viewer or operator role. */
   listRevokedOperators: handleUnaryCall<ListRevokedOperatorsRequest, ListRevokedOperatorsResponse>;
+  /**
+   * Lists up to 5,000 certificates that the site has issued, or that have called a member, until seven days after their
+   * expiry. Requires the viewer or operator role. The list is empty if tls.mode is insecure.
+   */
+  listOperators: handleUnaryCall<ListOperatorsRequest, ListOperatorsResponse>;
+  /**
+   * Adds certificates to that list before their first call. It grants no access, and is idempotent. Requires the
+   * operator role. Fails with UNAVAILABLE and the reason STORE_UNAVAILABLE if they are not stored yet, or with
+   * FAILED_PRECONDITION and the reason TLS_OFF.
+   */
+  recordOperators: handleUnaryCall<RecordOperatorsRequest, RecordOperatorsResponse>;
 }
 
 export interface OperatorServiceClient extends Client {
@@ -517,6 +976,45 @@ export interface OperatorServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListRevokedOperatorsResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Lists up to 5,000 certificates that the site has issued, or that have called a member, until seven days after their
+   * expiry. Requires the viewer or operator role. The list is empty if tls.mode is insecure.
+   */
+  listOperators(
+    request: ListOperatorsRequest,
+    callback: (error: ServiceError | null, response: ListOperatorsResponse) => void,
+  ): ClientUnaryCall;
+  listOperators(
+    request: ListOperatorsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListOperatorsResponse) => void,
+  ): ClientUnaryCall;
+  listOperators(
+    request: ListOperatorsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListOperatorsResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Adds certificates to that list before their first call. It grants no access, and is idempotent. Requires the
+   * operator role. Fails with UNAVAILABLE and the reason STORE_UNAVAILABLE if they are not stored yet, or with
+   * FAILED_PRECONDITION and the reason TLS_OFF.
+   */
+  recordOperators(
+    request: RecordOperatorsRequest,
+    callback: (error: ServiceError | null, response: RecordOperatorsResponse) => void,
+  ): ClientUnaryCall;
+  recordOperators(
+    request: RecordOperatorsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RecordOperatorsResponse) => void,
+  ): ClientUnaryCall;
+  recordOperators(
+    request: RecordOperatorsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RecordOperatorsResponse) => void,
   ): ClientUnaryCall;
 }
 

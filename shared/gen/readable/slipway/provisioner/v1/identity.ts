@@ -165,7 +165,49 @@ export interface RetireIdentityRequest {
 /** The result of a retirement. */
 export interface RetireIdentityResponse {
   /** The binding after the call. */
-  binding?: Binding | undefined;
+  binding?:
+    | Binding
+    | undefined;
+  /** What the retirement has not withdrawn. Not set by releases before 0.6.0. */
+  remains?: NodeRemains | undefined;
+}
+
+/** The secrets and credentials that outlast a node's retirement. */
+export interface NodeRemains {
+  /** The names of the secrets of the current profiles that have a value for this node alone, sorted. */
+  secrets: string[];
+  /** The unexpired certificates and server tokens that the site is known to have sent to the node. */
+  credentials: RemainingCredential[];
+  /** The token that enrolled the node, unless it is known to be revoked, expired or exhausted. */
+  token?:
+    | RemainingToken
+    | undefined;
+  /** Each part that could not be checked, with the cause, as text for people. */
+  unchecked: string[];
+}
+
+/** A credential of a retired node. */
+export interface RemainingCredential {
+  /** SERVER_TOKEN, TLS_CERTIFICATE, SSH_HOST_CERTIFICATE or HELPER_CERTIFICATE. */
+  kind: string;
+  /** As in IssuedCertificate. */
+  name: string;
+  /** The latest end of validity among its known copies. */
+  expiresAt?: Date | undefined;
+}
+
+/** The provisioning token of a retired node. */
+export interface RemainingToken {
+  /** As in Binding. */
+  fingerprint: string;
+  /** False if the site no longer has the token's claims, so that it may have expired or have no use left. */
+  termsKnown: boolean;
+  /** Unset if it never expires, or if its terms are unknown. */
+  expiresAt?:
+    | Date
+    | undefined;
+  /** How many more nodes it may enrol. Not set if it has no such limit, or if its terms are unknown. */
+  usesLeft?: number | undefined;
 }
 
 /** The request for ForgetIdentity. */

@@ -3,7 +3,7 @@
 
 /* eslint-disable */
 
-/** The API that revokes the certificates of operators and viewers. */
+/** The API that lists and revokes the certificates of admins, operators and viewers. */
 
 /** The request for RevokeOperator. */
 export interface RevokeOperatorRequest {
@@ -58,4 +58,53 @@ export interface RevokedOperator {
   by: string;
   /** When it was revoked. */
   time?: Date | undefined;
+}
+
+/** The request for ListOperators. */
+export interface ListOperatorsRequest {
+}
+
+/** The result of ListOperators. */
+export interface ListOperatorsResponse {
+  /** In any order. */
+  certificates: OperatorCertificate[];
+  /** Each reason why certificates may be missing, such as a member that has not answered, as text for people. */
+  gaps: string[];
+}
+
+/** The certificate of an admin, an operator or a viewer. A key has several if it was renewed. */
+export interface OperatorCertificate {
+  /** The common name, as in events and in TokenSummary.issued_by. It can be empty. */
+  name: string;
+  /** Its highest role: admin, operator or viewer. */
+  role: string;
+  /** As in RevokeOperatorRequest, in lower case. */
+  keyHash: string;
+  /** VALID, EXPIRED, REVOKED, or CA_DROPPED if its issuer is no longer in tls.ca. */
+  state: string;
+  /** The start of its validity. */
+  validFrom?:
+    | Date
+    | undefined;
+  /** The end of its validity. */
+  expiresAt?:
+    | Date
+    | undefined;
+  /** Its last call to a member. Unset if none is known. */
+  lastUsedAt?: Date | undefined;
+}
+
+/** The request for RecordOperators. */
+export interface RecordOperatorsRequest {
+  /** From 1 to 100 certificates in DER. */
+  certificates: Uint8Array[];
+}
+
+/** The result of RecordOperators. */
+export interface RecordOperatorsResponse {
+  /**
+   * The index of each certificate that was ignored, because no CA in tls.ca has signed it for an admin, an operator or a
+   * viewer.
+   */
+  ignored: number[];
 }

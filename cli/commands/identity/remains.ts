@@ -1,0 +1,55 @@
+// Describes what outlasts a node's retirement, with the next step for each part.
+
+import type { NodeRemains, RemainingToken } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import { describeCredential, isCredentialId } from '../../../shared/model/installation.js';
+import { count } from '../../../shared/text.js';
+
+/**
+ * Returns indented lines that are not escaped for a terminal.
+ *
+ * @param remains undefined if the provisioner is older than 0.6.0
+ * @param describedTokens the fingerprints that earlier nodes have shown, to which this one's is added
+ */
+export function remainsLines(
+  identity: string,
+  remains: NodeRemains | undefined,
+  describedTokens: Set<string>,
+): string[] {
+  if (remains === undefined) return [];
+  const { secrets, token, unchecked } = remains;
+  const lines = credentialLines(remains);
+  if (secrets.length > 0)
+    lines.push(
+      `Its own secrets remain: ${secrets.join(', ')}.`,
+      `  Withdraw them wherever they are accepted, and delete from secrets_dir: ${secrets.map((name) => `${name}/${identity}`).join(', ')}`,
+    );
+  if (token !== undefined && !describedTokens.has(token.fingerprint)) {
+    describedTokens.add(token.fingerprint);
+    lines.push(...tokenLines(token));
+  }
+  lines.push(...unchecked.map((each) => `Could not check ${each}. Repeat the command to check again.`));
+  return lines.map((line) => `  ${line}`);
+}
+
+function credentialLines({ credentials }: NodeRemains): string[] {
+  if (credentials.length === 0) return [];
+  const lines = credentials.map(({ kind, name, expiresAt }) => {
+    const id = name === '' ? kind : `${kind}:${name}`;
+    return `Its ${isCredentialId(id) ? describeCredential(id) : id} is valid until ${expiresAt?.toISOString()}.`;
+  });
+  return [
+    ...lines,
+    '  Slipway cannot revoke credentials. If the machine is not wiped, deny its name in the services that accept them.',
+  ];
+}
+
+function tokenLines({ fingerprint, termsKnown, expiresAt, usesLeft }: RemainingToken): string[] {
+  const machines = usesLeft === undefined ? 'any number of machines' : count(usesLeft, 'more machine');
+  const until = expiresAt === undefined ? 'and never expires' : `until ${expiresAt.toISOString()}`;
+  return [
+    termsKnown
+      ? `Its token can still enrol ${machines}, ${until}.`
+      : 'Its token is not revoked, and may still be valid.',
+    `  Unless new machines need that token, run: slipway token revoke ${fingerprint}`,
+  ];
+}

@@ -1,0 +1,119 @@
+// Finds what outlasts a node's retirement: its own secrets, its credentials and the token that enrolled it.
+
+import { z } from 'zod';
+import type { Clock } from '../../../../shared/async/clock.js';
+import { messageOf } from '../../../../shared/errors.js';
+import { tryParseJson } from '../../../../shared/json.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import { type CredentialKind, credentialId } from '../../../../shared/model/installation.js';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
+import type { ProfileSet } from '../../configuration/profiles/profile-set.js';
+import { isPerNode } from '../../configuration/profiles/secret-values.js';
+import type { NodeRecords } from '../../history/records/node-records.js';
+import type { Binding } from '../../model/binding.js';
+import type { Deliveries, Delivery } from '../../model/delivery.js';
+import type { KeyedStore } from '../../store/keyed-store.js';
+import { spentUses } from './token-uses.js';
+
+export interface RemainsSources {
+  readonly profiles?: { readonly current: Pick<ProfileSet, 'secrets'> } | undefined;
+  readonly records: Pick<NodeRecords, 'get'>;
+  readonly deliveries: Pick<Deliveries, 'list'>;
+  readonly store: Pick<KeyedStore, 'used'>;
+  /** Undefined if nodes need no token. */
+  readonly tokenRevocations: Pick<TokenRevocations, 'find'> | undefined;
+  readonly clock: Clock;
+}
+
+/** identity.proto documents the properties. Times are Unix milliseconds. */
+export interface Remains {
+  readonly secrets: string[];
+  readonly credentials: RemainingCredential[];
+  readonly token: RemainingToken | undefined;
+  readonly unchecked: string[];
+}
+
+interface RemainingCredential {
+  readonly kind: CredentialKind;
+  readonly name: string;
+  readonly expiresAt: number;
+}
+
+interface RemainingToken {
+  readonly fingerprint: string;
+  readonly termsKnown: boolean;
+  readonly expiresAt?: number | undefined;
+  readonly usesLeft?: number | undefined;
+}
+
+const claimsSchema = z.object({
+  exp: z.number().optional(),
+  jti: z.string().default(''),
+  extensions: z.object({ slipway_max_uses: z.number().nullish() }).nullish(),
+});
+
+/** Never rejects, because the retirement has already taken effect. */
+export async function findRemains(
+  identity: Identity,
+  binding: Binding | undefined,
+  sources: RemainsSources,
+): Promise<Remains> {
+  const unchecked: string[] = [];
+  const skip = (part: string) => (error: unknown) => void unchecked.push(`${part}: ${messageOf(error)}`);
+  const [deliveries = [], token] = await Promise.all([
+    sources.deliveries.list(identity).catch(skip('its latest credentials')),
+    remainingToken(binding, sources).catch(skip('its token')),
+  ]);
+  return {
+    secrets: ownSecretNames(identity, sources),
+    credentials: remainingCredentials(identity, deliveries, sources),
+    token,
+    unchecked,
+  };
+}
+
+/** Returns the names of the secrets that have a value for this node alone. */
+function ownSecretNames(identity: Identity, { profiles }: RemainsSources): string[] {
+  const listed = [...(profiles?.current.secrets ?? [])];
+  return listed
+    .filter(([, secret]) => isPerNode(secret) && secret.byIdentity.has(identity))
+    .map(([name]) => name)
+    .sort();
+}
+
+/** A machine can have kept a credential that it never reported, so the deliveries count too. */
+function remainingCredentials(
+  identity: Identity,
+  deliveries: readonly Delivery[],
+  { records, clock }: RemainsSources,
+): RemainingCredential[] {
+  const record = records.get(identity);
+  const known = [
+    ...(record?.installation?.credentials ?? []),
+    ...(record?.certificates ?? []),
+    ...deliveries.flatMap(({ issued = [] }) => issued),
+  ];
+  const latest = new Map<string, RemainingCredential>();
+  for (const { kind, name = '', expiresAt = 0 } of known) {
+    const id = credentialId({ kind, name });
+    if (expiresAt > (latest.get(id)?.expiresAt ?? clock.now())) latest.set(id, { kind, name, expiresAt });
+  }
+  return [...latest.values()];
+}
+
+async function remainingToken(
+  binding: Binding | undefined,
+  { store, tokenRevocations, clock }: RemainsSources,
+): Promise<RemainingToken | undefined> {
+  const fingerprint = binding?.token;
+  if (fingerprint === undefined || tokenRevocations === undefined) return undefined;
+  const claims = claimsSchema.safeParse(tryParseJson(binding?.claims ?? '')).data;
+  if (tokenRevocations.find({ fingerprint, id: claims?.jti ?? '' }) !== undefined) return undefined;
+  if (claims === undefined) return { fingerprint, termsKnown: false };
+  const expiresAt = claims.exp === undefined ? undefined : claims.exp * 1000;
+  if (expiresAt !== undefined && expiresAt <= clock.now()) return undefined;
+  const maxUses = claims.extensions?.slipway_max_uses ?? undefined;
+  if (maxUses === undefined) return { fingerprint, termsKnown: true, expiresAt };
+  const usesLeft = maxUses - (await spentUses(store, fingerprint));
+  return usesLeft > 0 ? { fingerprint, termsKnown: true, expiresAt, usesLeft } : undefined;
+}

@@ -1,0 +1,90 @@
+import { expect, it, vi } from 'vitest';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import type { OperatorCertificate } from '../../model/operator-certificate.js';
+import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
+import { KnownCertificates } from './known-certificates.js';
+
+const dayMs = 86_400_000;
+const space = 'operator-certificates';
+
+function setUp(limit = 100) {
+  const store = new MemoryKeyedStore();
+  const clock = new FakeClock();
+  const validFrom = clock.now();
+  const certificate = (name: string, days = 365): OperatorCertificate => ({
+    name,
+    role: 'operator',
+    keyHash: 'ab'.repeat(32),
+    validFrom,
+    expiresAt: validFrom + days * dayMs,
+  });
+  const member = () => new KnownCertificates({ store, clock, limit });
+  return { store, clock, certificate, a: member(), b: member() };
+}
+
+const namesIn = ({ all }: KnownCertificates) => all.map(({ name }) => name).sort();
+
+it('keeps a certificate during an outage, and shares it with other members afterwards', async () => {
+  const { store, clock, certificate, a, b } = setUp();
+  const outage = vi.spyOn(store, 'list').mockRejectedValue(new Error('down'));
+  a.add(certificate('ci'));
+  await expect(a.poll()).rejects.toThrow('down');
+  expect(namesIn(a)).toEqual(['ci']);
+  outage.mockRestore();
+  await clock.advance(10_000);
+  await a.poll();
+  await b.poll();
+  expect(b.all).toEqual([certificate('ci')]);
+});
+
+it('stores a first use at once, and later ones at most every five minutes', async () => {
+  const { store, clock, certificate, a, b } = setUp();
+  a.add(certificate('ci'));
+  await a.poll();
+  const put = vi.spyOn(store, 'put');
+  let lastUsedAt = 0;
+  for (let second = 0; second < 200; second++) {
+    lastUsedAt = clock.now();
+    a.add({ ...certificate('ci'), lastUsedAt });
+    await a.poll();
+    expect(put).toHaveBeenCalledTimes(1);
+    await clock.advance(1_000);
+  }
+  await clock.advance(120_000);
+  a.add(certificate('ci'));
+  await a.poll();
+  await b.sync();
+  expect(put).toHaveBeenCalledTimes(2);
+  expect(b.all).toMatchObject([{ lastUsedAt }]);
+});
+
+it('deletes a certificate a week after its expiry', async () => {
+  const { store, clock, certificate, a } = setUp();
+  a.add(certificate('short', 1));
+  a.add(certificate('long'));
+  await clock.advance(8 * dayMs);
+  await a.sync();
+  expect([namesIn(a), a.size.used]).toEqual([['long', 'short'], 1]);
+  await clock.advance(1);
+  await a.sync();
+  expect([namesIn(a), await store.count(space)]).toEqual([['long'], 1]);
+});
+
+it('keeps the certificates that expire last, in memory and in the store, and members agree on them', async () => {
+  const { store, certificate, a, b } = setUp(3);
+  for (const days of [1, 3, 5, 7, 9]) a.add(certificate(`a${days}`, days));
+  expect(a.all).toHaveLength(3);
+  b.add(certificate('b8', 8));
+  for (const member of [a, b, a]) await member.sync();
+  const put = vi.spyOn(store, 'put');
+  for (const member of [b, a]) await member.sync();
+  expect([namesIn(a), namesIn(b)]).toEqual(Array(2).fill(['a7', 'a9', 'b8']));
+  expect([await store.count(space), put.mock.calls.length]).toEqual([3, 0]);
+});
+
+it('leaves an entry alone that it cannot read', async () => {
+  const { store, a } = setUp();
+  await store.put(space, 'later', { role: 'auditor' }, { ifVersion: null });
+  await a.sync();
+  expect([a.all, await store.count(space)]).toEqual([[], 1]);
+});
