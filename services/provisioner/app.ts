@@ -269,6 +269,7 @@ export async function createApp(
           commands: provisioner.bindingCommands,
           records: provisioner.records,
           deliveries: provisioner.deliveries,
+          secrets: published?.secrets,
           tokenRevocations: trust.tokenRevocations,
           store: stores.keyed,
           profiles,

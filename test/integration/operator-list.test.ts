@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { withOperators } from '../../cli/connection/connect.js';
 import { withOldStores } from '../../services/provisioner/offline/restore.js';
+import { systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { storesOf } from '../support/backup-suite.js';
 import { describeOperatorList, siteWithLaptops } from '../support/operator-list-suite.js';
@@ -88,7 +89,7 @@ test('the site and the holder see an expiry, until the holder uses a renewed cer
 
 test('a data_dir that has only its callers does not count as used', async () => {
   const { site } = await siteWithLaptops();
-  const options = { dataDir: join(site, 'data'), site: 'default', log: silentLogger() };
+  const options = { dataDir: join(site, 'data'), site: 'default', log: silentLogger(), clock: systemClock };
   const isUsedAfter = async (space: string) => {
     const stores = await storesOf(site);
     await stores.keyed.put(space, 'key', {}, { ifVersion: null });

@@ -14,6 +14,7 @@ import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
 import { withIdentities } from '../../connection/connect.js';
+import { connectionWords } from '../../connection/options.js';
 import { fetchSiteLabel, labelSite } from '../../connection/site-label.js';
 import { bindingLines } from '../../presentation/fleet/identities.js';
 import { printJson } from '../../presentation/json/print.js';
@@ -43,7 +44,8 @@ export async function retire(
         send: (request) => call(client.retireIdentity, request),
         describe: (_, { identity }) =>
           `Retired ${identity}. Its delivered credentials stay valid until they expire.`,
-        details: ({ remains }, { identity }) => remainsLines(identity, remains, describedTokens),
+        details: ({ remains }, { identity }) =>
+          remainsLines(identity, remains, describedTokens, connectionWords(options)),
       },
       options,
       terminal,

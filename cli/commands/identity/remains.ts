@@ -2,6 +2,7 @@
 
 import type { NodeRemains, RemainingToken } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { describeCredential, isCredentialId } from '../../../shared/model/installation.js';
+import { joinWords } from '../../../shared/process/shell-words.js';
 import { count } from '../../../shared/text.js';
 
 /**
@@ -9,23 +10,20 @@ import { count } from '../../../shared/text.js';
  *
  * @param remains undefined if the provisioner is older than 0.6.0
  * @param describedTokens the fingerprints that earlier nodes have shown, to which this one's is added
+ * @param connection the flags that select the site
  */
 export function remainsLines(
   identity: string,
   remains: NodeRemains | undefined,
   describedTokens: Set<string>,
+  connection: readonly string[],
 ): string[] {
   if (remains === undefined) return [];
-  const { secrets, token, unchecked } = remains;
-  const lines = credentialLines(remains);
-  if (secrets.length > 0)
-    lines.push(
-      `Its own secrets remain: ${secrets.join(', ')}.`,
-      `  Withdraw them wherever they are accepted, and delete from secrets_dir: ${secrets.map((name) => `${name}/${identity}`).join(', ')}`,
-    );
+  const { token, unchecked } = remains;
+  const lines = [...credentialLines(remains), ...secretLines(identity, remains, connection)];
   if (token !== undefined && !describedTokens.has(token.fingerprint)) {
     describedTokens.add(token.fingerprint);
-    lines.push(...tokenLines(token));
+    lines.push(...tokenLines(token, connection));
   }
   lines.push(...unchecked.map((each) => `Could not check ${each}. Repeat the command to check again.`));
   return lines.map((line) => `  ${line}`);
@@ -43,13 +41,32 @@ function credentialLines({ credentials }: NodeRemains): string[] {
   ];
 }
 
-function tokenLines({ fingerprint, termsKnown, expiresAt, usesLeft }: RemainingToken): string[] {
+function secretLines(
+  identity: string,
+  { secrets, storedSecrets }: NodeRemains,
+  connection: readonly string[],
+): string[] {
+  const names = [...secrets, ...storedSecrets].sort();
+  if (names.length === 0) return [];
+  return [
+    `Its own secrets remain: ${names.join(', ')}. Withdraw them wherever they are accepted, and delete them:`,
+    ...secrets.map((name) => `  the file ${name}/${identity} in secrets_dir`),
+    ...storedSecrets.map(
+      (name) => `  ${joinWords(['slipway', 'secret', 'delete', name, '--node', identity, ...connection])}`,
+    ),
+  ];
+}
+
+function tokenLines(
+  { fingerprint, termsKnown, expiresAt, usesLeft }: RemainingToken,
+  connection: readonly string[],
+): string[] {
   const machines = usesLeft === undefined ? 'any number of machines' : count(usesLeft, 'more machine');
   const until = expiresAt === undefined ? 'and never expires' : `until ${expiresAt.toISOString()}`;
   return [
     termsKnown
       ? `Its token can still enrol ${machines}, ${until}.`
       : 'Its token is not revoked, and may still be valid.',
-    `  Unless new machines need that token, run: slipway token revoke ${fingerprint}`,
+    `  Unless new machines need that token, run: ${joinWords(['slipway', 'token', 'revoke', fingerprint, ...connection])}`,
   ];
 }

@@ -26,7 +26,7 @@ async function remainsWith(answers: Readonly<Record<string, object | status>>): 
     if (typeof answer === 'object') return answer;
     throw new CommandError('refused', { cause: new RpcError(answer, 'refused') });
   };
-  return (await describeRemains({ call } as OperatorConnection, [leaver], now)).join('\n');
+  return (await describeRemains({ call } as unknown as OperatorConnection, [leaver], now)).join('\n');
 }
 
 test("names only the person's live tokens, and the work that can still change nodes", async () => {

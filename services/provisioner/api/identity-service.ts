@@ -200,12 +200,11 @@ export function toWireBinding(
   };
 }
 
-function toWireRemains({ secrets, credentials, token, unchecked }: Remains): NodeRemains {
+function toWireRemains({ credentials, token, ...lists }: Remains): NodeRemains {
   return {
-    secrets,
+    ...lists,
     credentials: credentials.map((each) => ({ ...each, expiresAt: toTimestamp(each.expiresAt) })),
     token: token && { ...token, expiresAt: optionalTimestamp(token.expiresAt) },
-    unchecked,
   };
 }
 

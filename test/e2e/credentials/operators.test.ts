@@ -85,7 +85,7 @@ test('an admin with only an access file removes a colleague and a node, and foll
 
   expect((await stayer('operator', 'list')).out).toMatch(/leaver has 1 live token:\n.* 2 uses left/);
   const retired = await stayer('identity', 'retire', nodeName);
-  expect(retired.out).toMatch(/TLS certificate is valid until .*secrets_dir: wg\/web.*2 more machines/s);
+  expect(retired.out).toMatch(/TLS certificate is valid until .*wg\/web\S* in secrets_dir.*2 more machines/s);
   expect(await stayer('identity', 'retire', nodeName)).toEqual(retired);
 
   // On a busy machine, discovery may confirm too late for the first attempt.

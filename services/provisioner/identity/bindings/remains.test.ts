@@ -3,6 +3,7 @@ import type { Identity } from '../../../../shared/model/identity.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import { StoredSecrets } from '../../configuration/profiles/secrets/stored-secrets.js';
 import { findRemains, type RemainsSources } from './remains.js';
 
 const clock = new FakeClock();
@@ -38,8 +39,25 @@ test("names only the secrets that have the node's own value", async () => {
     ['other', perNode('web2')],
     ['db', perNode('web1')],
   ]);
-  const remains = await findRemains(name, undefined, sources({ profiles: { current: { secrets } } }));
-  expect(remains).toEqual({ secrets: ['db', 'wg'], credentials: [], token: undefined, unchecked: [] });
+  const addresses = [
+    { name: 'unlisted', node: 'web1' },
+    { name: 'db', node: 'web1' },
+    { name: 'other', node: 'web2' },
+    { name: 'shared' },
+  ];
+  const entry = { by: 'eve', at: now, version: '1', value: new Secret('x'), bytes: 1 };
+  const stored = new StoredSecrets(
+    '1',
+    addresses.map((address) => ({ ...address, ...entry })),
+  );
+  const site = sources({ profiles: { current: { secrets } }, secrets: { read: async () => stored } });
+  expect(await findRemains(name, undefined, site)).toEqual({
+    secrets: ['wg'],
+    storedSecrets: ['db', 'unlisted'],
+    credentials: [],
+    token: undefined,
+    unchecked: [],
+  });
 });
 
 test('gives the latest expiry of each unexpired credential, also if the node has not reported it', async () => {

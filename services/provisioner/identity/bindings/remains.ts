@@ -9,6 +9,7 @@ import { type CredentialKind, credentialId } from '../../../../shared/model/inst
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import type { ProfileSet } from '../../configuration/profiles/profile-set.js';
 import { isPerNode } from '../../configuration/profiles/secret-values.js';
+import type { SecretStore } from '../../configuration/profiles/secrets/secret-store.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
 import type { Binding } from '../../model/binding.js';
 import type { Deliveries, Delivery } from '../../model/delivery.js';
@@ -17,6 +18,8 @@ import { spentUses } from './token-uses.js';
 
 export interface RemainsSources {
   readonly profiles?: { readonly current: Pick<ProfileSet, 'secrets'> } | undefined;
+  /** Undefined unless the site publishes its profiles. */
+  readonly secrets?: Pick<SecretStore, 'read'> | undefined;
   readonly records: Pick<NodeRecords, 'get'>;
   readonly deliveries: Pick<Deliveries, 'list'>;
   readonly store: Pick<KeyedStore, 'used'>;
@@ -28,6 +31,7 @@ export interface RemainsSources {
 /** identity.proto documents the properties. Times are Unix milliseconds. */
 export interface Remains {
   readonly secrets: string[];
+  readonly storedSecrets: string[];
   readonly credentials: RemainingCredential[];
   readonly token: RemainingToken | undefined;
   readonly unchecked: string[];
@@ -60,20 +64,28 @@ export async function findRemains(
 ): Promise<Remains> {
   const unchecked: string[] = [];
   const skip = (part: string) => (error: unknown) => void unchecked.push(`${part}: ${messageOf(error)}`);
-  const [deliveries = [], token] = await Promise.all([
+  const [storedSecrets = [], deliveries = [], token] = await Promise.all([
+    storedSecretNames(identity, sources).catch(skip('its stored secrets')),
     sources.deliveries.list(identity).catch(skip('its latest credentials')),
     remainingToken(binding, sources).catch(skip('its token')),
   ]);
   return {
-    secrets: ownSecretNames(identity, sources),
+    secrets: listedSecretNames(identity, sources).filter((name) => !storedSecrets.includes(name)),
+    storedSecrets,
     credentials: remainingCredentials(identity, deliveries, sources),
     token,
     unchecked,
   };
 }
 
-/** Returns the names of the secrets that have a value for this node alone. */
-function ownSecretNames(identity: Identity, { profiles }: RemainsSources): string[] {
+/** Includes the secrets that no profile lists. */
+async function storedSecretNames(node: Identity, { secrets }: RemainsSources): Promise<string[]> {
+  const stored = await secrets?.read();
+  return stored?.names.filter((name) => stored.find({ name, node }) !== undefined).sort() ?? [];
+}
+
+/** Returns the names of the profiles' secrets that have a value for this node alone. */
+function listedSecretNames(identity: Identity, { profiles }: RemainsSources): string[] {
   const listed = [...(profiles?.current.secrets ?? [])];
   return listed
     .filter(([, secret]) => isPerNode(secret) && secret.byIdentity.has(identity))

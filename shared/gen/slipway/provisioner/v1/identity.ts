@@ -192,7 +192,7 @@ export interface RetireIdentityResponse {
 
 /** The secrets and credentials that outlast a node's retirement. */
 export interface NodeRemains {
-  /** The names of the secrets of the current profiles that have a value for this node alone, sorted. */
+  /** The names of the current profiles' secrets that have a file for this node alone in secrets_dir, sorted. */
   secrets: string[];
   /** The unexpired certificates and server tokens that the site is known to have sent to the node. */
   credentials: RemainingCredential[];
@@ -202,6 +202,8 @@ export interface NodeRemains {
     | undefined;
   /** Each part that could not be checked, with the cause, as text for people. */
   unchecked: string[];
+  /** The names of the stored secrets that have a value for this node alone, sorted. */
+  storedSecrets: string[];
 }
 
 /** A credential of a retired node. */
@@ -1196,7 +1198,7 @@ export const RetireIdentityResponse: MessageFns<RetireIdentityResponse> = {
 };
 
 function createBaseNodeRemains(): NodeRemains {
-  return { secrets: [], credentials: [], token: undefined, unchecked: [] };
+  return { secrets: [], credentials: [], token: undefined, unchecked: [], storedSecrets: [] };
 }
 
 export const NodeRemains: MessageFns<NodeRemains> = {
@@ -1212,6 +1214,9 @@ export const NodeRemains: MessageFns<NodeRemains> = {
     }
     for (const v of message.unchecked ?? []) {
       writer.uint32(34).string(v!);
+    }
+    for (const v of message.storedSecrets ?? []) {
+      writer.uint32(42).string(v!);
     }
     return writer;
   },
@@ -1261,6 +1266,14 @@ export const NodeRemains: MessageFns<NodeRemains> = {
             message.unchecked.push(reader.string());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.storedSecrets.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1284,6 +1297,7 @@ export const NodeRemains: MessageFns<NodeRemains> = {
       ? RemainingToken.fromPartial(object.token)
       : undefined;
     message.unchecked = object.unchecked?.map((e) => e) || [];
+    message.storedSecrets = object.storedSecrets?.map((e) => e) || [];
     return message;
   },
 };

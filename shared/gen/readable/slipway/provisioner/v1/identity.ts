@@ -174,7 +174,7 @@ export interface RetireIdentityResponse {
 
 /** The secrets and credentials that outlast a node's retirement. */
 export interface NodeRemains {
-  /** The names of the secrets of the current profiles that have a value for this node alone, sorted. */
+  /** The names of the current profiles' secrets that have a file for this node alone in secrets_dir, sorted. */
   secrets: string[];
   /** The unexpired certificates and server tokens that the site is known to have sent to the node. */
   credentials: RemainingCredential[];
@@ -184,6 +184,8 @@ export interface NodeRemains {
     | undefined;
   /** Each part that could not be checked, with the cause, as text for people. */
   unchecked: string[];
+  /** The names of the stored secrets that have a value for this node alone, sorted. */
+  storedSecrets: string[];
 }
 
 /** A credential of a retired node. */
