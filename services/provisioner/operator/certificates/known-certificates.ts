@@ -19,7 +19,7 @@ export interface KnownCertificatesOptions {
 }
 
 /** Above it, the certificates that expire first are dropped. */
-export const maxOperatorCertificates = 5_000;
+const maxOperatorCertificates = 5_000;
 
 const space = 'operator-certificates';
 const pageSize = 1_000;
