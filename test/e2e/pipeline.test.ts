@@ -1,6 +1,6 @@
 // Runs the manual's pipeline as it is written, without a terminal, against a production site with real agents.
 
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { builtFile } from '../../cli/demo/launch/programs.js';
@@ -51,6 +51,8 @@ async function runJob(script: string, clone: Repository, variables: Record<strin
   const env = { ...gitEnv, ...directories, PATH: `${bin}:${gitEnv.PATH}`, ...variables };
   const job = startProcess('sh', ['-ec', script], { cwd: clone.directory, env });
   const code = await job.exitCode;
+  const left = readdirSync(home, { recursive: true, encoding: 'utf8' });
+  expect(left.filter((name) => name.endsWith('/key.pem'))).toEqual([]);
   return { code, output: job.output() };
 }
 

@@ -472,3 +472,13 @@ it.each([
   expect((await apply(['--yes', ...flags])).code).toBe(code);
   expect((await run(['rollout', 'show', 'r1', '--follow', ...flags])).code).toBe(code);
 });
+
+it.each([
+  [0, true],
+  [1, false],
+])('--allow-absent with %d updated nodes warns that the change is untried: %s', async (succeeded, warns) => {
+  const counts = { nodes: succeeded + 1, succeeded, unfinished: 1, absent: 1 };
+  const { apply } = setUp({ GetRollout: () => rolloutWith({ ...finished, ...counts }) });
+  const { code, err } = await apply(['--yes', '--allow-absent']);
+  expect([code, err.includes('no node has tried this change')]).toEqual([0, warns]);
+});

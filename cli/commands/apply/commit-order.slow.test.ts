@@ -57,8 +57,8 @@ function siteWith(
   });
   onTestFinished(() => spy.mockRestore());
   const connection = ['--insecure', '--provisioner', '127.0.0.1:1'];
-  const run = async (argv: readonly string[], answer?: string) => {
-    const options = { env: gitEnv, ...(answer !== undefined && { answer }) };
+  const run = async (argv: readonly string[], answer?: string, env = gitEnv) => {
+    const options = { env, ...(answer !== undefined && { answer }) };
     const { code, out, err } = await slipway(['apply', ...argv, '--json', ...connection], options);
     const warnings = err.match(/^warning: .*/gm) ?? [];
     return { code, order: JSON.parse(out).commitOrder, warnings, writes: writes.splice(0) };
@@ -121,6 +121,28 @@ describe('apply --yes', () => {
     expect(await site.apply(repository)).toMatchObject({ ...published, warnings: [] });
     repository.git('checkout', first);
     expect(await site.apply(repository)).toEqual(refused('OLDER', 'is older'));
+  });
+
+  it('refuses a commit before an undone one, but not that commit or a later one', async () => {
+    const { repository, first, second } = twoCommits();
+    const late = repository.clone();
+    const third = repository.commit();
+    late.git('fetch');
+    const site = siteWith([first, { commit: third, undoneBy: 'c' }, first]);
+    expect(await site.apply(late)).toEqual(
+      refused('OLDER', `${second.slice(0, 12)} is older than commit ${third.slice(0, 12)}`),
+    );
+    expect(await site.apply(repository)).toMatchObject(published);
+    repository.commit();
+    expect(await site.apply(repository)).toMatchObject(published);
+  });
+
+  it('needs --allow-older if git cannot read the clone, also while the site has no commit', async () => {
+    const argv = [twoCommits().repository.directory, '--yes'];
+    const withoutGit = { ...gitEnv, PATH: '/nonexistent' };
+    const { run } = siteWith(['']);
+    expect(await run(argv, undefined, withoutGit)).toMatchObject({ code: 1, writes: [] });
+    expect(await run([...argv, '--allow-older'], undefined, withoutGit)).toMatchObject(published);
   });
 
   it('looks past a revision without a commit, and past an undone one', async () => {

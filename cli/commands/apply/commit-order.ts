@@ -13,6 +13,8 @@ export interface CommitOrder {
   readonly siteCommit: string;
   /** NO_COMMIT means that git names no commit for the checkout, or cannot read its history. */
   readonly order: Ancestry | 'NO_COMMIT';
+  /** Set if the order is OLDER only relative to this commit, whose change has been undone. */
+  readonly undoneCommit?: string;
 }
 
 const dirtySuffix = /-dirty$/;
@@ -35,10 +37,13 @@ export async function findCommitOrder(
   if (siteCommit === '') return undefined;
   if (commit === '') return { siteCommit, order: 'NO_COMMIT' };
   try {
-    return {
-      siteCommit,
-      order: ancestryOf(new Git(directory, terminal.env), hashOf(commit), hashOf(siteCommit)),
-    };
+    const git = new Git(directory, terminal.env);
+    const orderTo = (other: string) => ancestryOf(git, hashOf(commit), hashOf(other));
+    const order = orderTo(siteCommit);
+    // An undo turns the site's commit back, but the job of a commit in between is still late.
+    const undone = order === 'NEWER' ? history.filter((each) => each.undoneBy && each.commit !== '') : [];
+    const undoneCommit = undone.find((each) => orderTo(each.commit) === 'OLDER')?.commit;
+    return undoneCommit === undefined ? { siteCommit, order } : { siteCommit, order: 'OLDER', undoneCommit };
   } catch (error) {
     if (!(error instanceof GitError)) throw error;
     terminal.err(`warning: ${printable(error.message)}\n`);
@@ -46,30 +51,53 @@ export async function findCommitOrder(
   }
 }
 
-/** Returns the warning about the order, with its remedy, if there is one. */
-export function commitWarning(proposal: Proposal, commits: CommitOrder | undefined): string | undefined {
+/** Returns the warning about the order, if there is one. With --allow-older, it needs no remedy. */
+export function commitWarning(
+  proposal: Proposal,
+  commits: CommitOrder | undefined,
+  { allowOlder }: Flags,
+): string | undefined {
   if (commits === undefined) return undefined;
   const { commit } = proposal.candidate;
-  const own = `commit ${shortCommit(hashOf(commit))}`;
-  const site = `the site's commit ${printable(shortCommit(hashOf(commits.siteCommit)))}`;
+  const { siteCommit, undoneCommit } = commits;
+  const own = `commit ${shortHash(commit)}`;
+  const site = `the site's commit ${shortHash(siteCommit)}`;
+  const withRemedy = (fact: string, remedy: string) => (allowOlder ? fact : `${fact}; ${remedy}`);
   const ifReplaced = 'If a squash or a rebase has replaced it, apply once with --allow-older';
   switch (commits.order) {
     case 'SAME':
     case 'NEWER': {
-      const losesEdits = dirtySuffix.test(commits.siteCommit) && !dirtySuffix.test(commit);
+      const losesEdits = dirtySuffix.test(siteCommit) && !dirtySuffix.test(commit);
       if (!losesEdits || !proposal.replaces) return undefined;
       return `the site's files differ from ${site}, and edits that were not committed since are lost; "slipway profiles export DIR" saves them`;
     }
-    case 'OLDER':
-      return `${own} is older than ${site}; apply the newest commit instead, or use --undo to go back`;
+    case 'OLDER': {
+      const newer = undoneCommit ? `commit ${shortHash(undoneCommit)}, which was applied and undone` : site;
+      return withRemedy(
+        `${own} is older than ${newer}`,
+        'apply the newest commit instead, or use --undo to go back',
+      );
+    }
     case 'DIVERGED':
-      return `${own} does not contain ${site}, because their histories have diverged; merge that commit. ${ifReplaced}`;
+      return withRemedy(
+        `${own} does not contain ${site}, because their histories have diverged`,
+        `merge that commit. ${ifReplaced}`,
+      );
     case 'UNKNOWN':
-      return `this clone does not have ${site}, which may be newer or not pushed; run "git pull". ${ifReplaced}`;
+      return withRemedy(
+        `this clone does not have ${site}, which may be newer or not pushed`,
+        `run "git pull". ${ifReplaced}`,
+      );
     case 'SHALLOW':
-      return `this shallow clone cannot tell whether ${own} contains ${site}; run "git fetch --unshallow"`;
+      return withRemedy(
+        `this shallow clone cannot tell whether ${own} contains ${site}`,
+        'run "git fetch --unshallow"',
+      );
     case 'NO_COMMIT':
-      return `the files cannot be compared with ${site}, and may be older; apply from a clone that git can read`;
+      return withRemedy(
+        `the files cannot be compared with ${site}, and may be older`,
+        'apply from a clone that git can read',
+      );
   }
 }
 
@@ -80,9 +108,9 @@ export function commitRefusal(
   flags: Flags,
 ): CommandError | undefined {
   const isGuarded = proposal.response.requireNewerCommit === true && flags.yes === true;
-  if (!isGuarded || !proposal.replaces || isAccepted(commits, flags)) return undefined;
+  if (!isGuarded || !proposal.replaces || isAccepted(proposal, commits, flags)) return undefined;
   return new CommandError(
-    "nothing was published, because the checkout is not known to contain the site's commit, and the site has require_newer_commit; follow the warning above, or pass --allow-older",
+    "nothing was published, because the checkout may be older than the site's revision, and the site has require_newer_commit; follow the warning above, or pass --allow-older",
   );
 }
 
@@ -93,22 +121,34 @@ export function commitRefusal(
  * @throws CommandError
  */
 export async function recordCommit(
-  { publishes, response, candidate: { directory, commit } }: Proposal,
+  proposal: Proposal,
   commits: CommitOrder | undefined,
-  { flags, provisioner }: Context,
+  { flags, provisioner, terminal }: Context,
 ): Promise<void> {
-  const { id, base, requireNewerCommit } = response;
+  const { directory, commit } = proposal.candidate;
+  const { id, base, requireNewerCommit } = proposal.response;
   const isSupported = requireNewerCommit !== undefined;
-  if (publishes || !isSupported || directory === undefined || commit === '') return;
-  if (commit === commits?.siteCommit || !isAccepted(commits, flags)) return;
+  if (proposal.publishes || !isSupported || directory === undefined || commit === '') return;
+  if (commit === commits?.siteCommit || !isAccepted(proposal, commits, flags)) return;
   const request = { id, base, commit, commitOnly: true, isUndo: false, stopRollouts: [] };
   await provisioner.call(revisions.publishRevision, request);
+  terminal.err(`The site's commit is now ${shortCommit(commit)}. Other checkouts must contain it.\n`);
 }
 
-function isAccepted(commits: CommitOrder | undefined, { allowOlder }: Flags): boolean {
-  return allowOlder === true || commits === undefined || ['SAME', 'NEWER'].includes(commits.order);
+function isAccepted(
+  { candidate }: Proposal,
+  commits: CommitOrder | undefined,
+  { allowOlder }: Flags,
+): boolean {
+  if (allowOlder) return true;
+  if (candidate.mayBeStale) return false;
+  return commits === undefined || ['SAME', 'NEWER'].includes(commits.order);
 }
 
 function hashOf(commit: string): string {
   return commit.replace(dirtySuffix, '');
+}
+
+function shortHash(commit: string): string {
+  return printable(shortCommit(hashOf(commit)));
 }

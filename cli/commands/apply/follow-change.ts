@@ -69,6 +69,10 @@ export async function followChange(
   return { document: { ...document, leftOut, ...summary }, error };
 }
 
+function isUntried({ absent = 0, succeeded, failed }: Rollout): boolean {
+  return absent > 0 && succeeded + failed === 0;
+}
+
 async function followRollout(change: Change, interrupt: AbortSignal, context: Context): Promise<Outcome> {
   const { flags, args, provisioner, terminal, runner } = context;
   const { call } = provisioner;
@@ -84,6 +88,10 @@ async function followRollout(change: Change, interrupt: AbortSignal, context: Co
   const summary = await showSummary(call, report, options, { isUndone: undoneBy !== '', undoDeclined });
   if (report.isInterrupted && undoneBy === '' && report.rollout.failed === 0)
     for (const line of currentNote(change, flags)) writerOf(context)(`${line}\n`);
+  if (flags.allowAbsent && isUntried(report.rollout))
+    terminal.err(
+      'warning: no node has tried this change, and it is not undone if an absent node fails later\n',
+    );
   const document = { ...summary, undoneBy: undoneBy || undefined, undoDeclined: undoDeclined || undefined };
   if (undoneBy === '' && undoDeclined === '') return { document, error: endErrorOf(report.rollout, flags) };
 

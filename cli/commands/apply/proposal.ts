@@ -21,6 +21,8 @@ export interface Candidate {
   readonly commit: string;
   /** The directory of the checkout. A stored revision has none. */
   readonly directory?: string;
+  /** See CheckedCheckout. */
+  readonly mayBeStale?: boolean;
 }
 
 export interface Undo {

@@ -79,8 +79,11 @@ export async function prepareReview(
 }
 
 /** Prints a warning for each risk of the change. */
-export async function warnAboutReview(review: Review, { provisioner, terminal }: Context): Promise<void> {
-  const warning = commitWarning(review.proposal, review.commits);
+export async function warnAboutReview(
+  review: Review,
+  { flags, provisioner, terminal }: Context,
+): Promise<void> {
+  const warning = commitWarning(review.proposal, review.commits, flags);
   if (warning !== undefined) warnOnce(terminal, warning);
   const { nodes, updatesEnabled } = review.plan;
   if (!updatesEnabled) return;

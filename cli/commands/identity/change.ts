@@ -42,8 +42,8 @@ export async function retire(
         type: 'RetireIdentityResponse',
         codec: RetireIdentityResponse,
         send: (request) => call(client.retireIdentity, request),
-        describe: (_, { identity }) =>
-          `Retired ${identity}. Its delivered credentials stay valid until they expire.`,
+        describe: ({ remains }, { identity }) =>
+          `Retired ${identity}.${remains ? '' : ' Its delivered credentials stay valid until they expire.'}`,
         details: ({ remains }, { identity }) =>
           remainsLines(identity, remains, describedTokens, connectionWords(options)),
       },

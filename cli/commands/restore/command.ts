@@ -122,7 +122,7 @@ async function prepareDecryption(
 }
 
 const storedSecretsStep =
-  '  stored secrets              slipway secret set and delete; updates would deliver the values of the backup\n';
+  '  stored secrets              repeat each slipway secret set and delete, or updates deliver the old values\n';
 
 function nextSteps(
   site: string,

@@ -23,7 +23,7 @@ test('names the outdated and blocked nodes, and a command for the same site', ()
   const effect = { outdated: Array.from({ length: 12 }, (_, index) => `n${index}`), blocked: ['frozen'] };
   expect(settingLines(change, effect, command)).toEqual([
     "Outdated: 12 nodes (n0, n1, n2, n3, n4, n5, n6, n7, n8, n9 and 2 more). To update only them, run:\n  slipway update --secret pw --context 'my site'\n",
-    'It cannot reach 1 node (frozen) now; "slipway plan" shows why.\n',
+    '1 node (frozen) cannot be updated now; "slipway plan" shows why.\n',
   ]);
   expect(deletionLines({ outdated: [], blocked: [] }, command)).toEqual([]);
 });

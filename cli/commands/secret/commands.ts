@@ -5,7 +5,7 @@ import {
   DeleteSecretResponse,
   SetSecretResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/secrets.js';
-import { secretNamePattern, secretNameRule } from '../../../shared/model/secret-name.js';
+import { labelOf, secretNamePattern, secretNameRule } from '../../../shared/model/secret-name.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
@@ -125,10 +125,6 @@ function targetOf(name: string, { node }: Options): Pick<SecretChange, 'name' | 
 function checkedName(text: string): string {
   if (secretNamePattern.test(text)) return text;
   throw new UsageError(`the secret's name is invalid: expected ${secretNameRule}`);
-}
-
-function labelOf({ name, node }: Pick<SecretChange, 'name' | 'node'>): string {
-  return node === undefined ? name : `${name} for ${node}`;
 }
 
 function warnIfUnanswered(error: unknown): never {

@@ -77,10 +77,11 @@ export function settingLines(change: SecretChange, effect: Effect | undefined, c
   if (effect === undefined) return [`To update the nodes that use it, run:\n  ${command}\n`];
   const { outdated, blocked } = effect;
   const lines = outdatedLines(outdated, command);
-  if (blocked.length > 0) lines.push(`It cannot reach ${namesOf(blocked)} now; "slipway plan" shows why.\n`);
-  return lines.length > 0
-    ? lines
-    : ['No configured node needs an update. New machines receive it at once.\n'];
+  if (blocked.length > 0)
+    lines.push(`${namesOf(blocked)} cannot be updated now; "slipway plan" shows why.\n`);
+  if (lines.length > 0) return lines;
+  const newMachines = change.node === undefined ? ' New machines receive it at once.' : '';
+  return [`No configured node needs an update.${newMachines}\n`];
 }
 
 /** Returns the lines that follow `secret delete`. A file in secrets_dir may have taken the secret's place. */

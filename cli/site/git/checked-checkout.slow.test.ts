@@ -1,4 +1,4 @@
-import { chmodSync, rmSync, symlinkSync } from 'node:fs';
+import { chmodSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { slipway } from '../../../test/support/fakes/fake-terminal.js';
@@ -107,6 +107,7 @@ describe('the commit', () => {
     inner.commit();
     expect(await read(site)).toMatchObject({
       commit: `${site.head}-dirty`,
+      mayBeStale: true,
       warnings: [expect.stringMatching(/^common\/inner is a submodule at another commit/)],
     });
   });
@@ -139,6 +140,43 @@ describe('the check refuses', () => {
     rmSync(site.path('f'));
     site.git('checkout', 'f');
     await expectClean(site);
+  });
+
+  it.each([
+    [['core.autocrlf=true'], 'needs the git filter rot13, which this clone lacks'],
+    [['filter.rot13.smudge=/nonexistent'], 'needs the git filter rot13, which fails'],
+    [['filter.rot13.smudge=false', 'filter.rot13.required=true'], 'needs the git filter rot13, which fails'],
+    [['filter.rot13.clean=tr a-z n-za-m'], 'was checked out without its git filter'],
+  ])('an unconverted file with the settings %j', async (settings, problem) => {
+    const site = siteWith('f', 'uryyb\n', { '.gitattributes': 'f filter=rot13\n' });
+    const clone = site.clone(
+      ...settings.filter((each) => each.startsWith('core.')).map((each) => `-c${each}`),
+    );
+    for (const setting of settings) clone.git('config', ...setting.split('='));
+    await expect(read(clone)).rejects.toThrow(`f ${problem}`);
+  });
+
+  it('no file whose filter only cleans it, and has nothing to remove', async () => {
+    const site = siteWith('f', 'one\n', { '.gitattributes': 'f filter=strip\n' });
+    site.git('config', 'filter.strip.clean', 'tr -d 0-9');
+    await expectClean(site);
+  });
+
+  it('no conflict that the commit in progress resolves, when it runs as a hook', async () => {
+    const site = siteWith('f', 'one\n');
+    leaveConflict(site, 'f');
+    site.write({ f: 'resolved\n' });
+    const [index, next] = [site.path('.git/index'), site.path('.git/next-index')];
+    const unmerged = readFileSync(index);
+    site.git('add', 'f');
+    renameSync(index, next);
+    writeFileSync(index, unmerged);
+    await expect(read(site)).rejects.toThrow('f has a merge conflict');
+    const env = { ...gitEnv, GIT_INDEX_FILE: next };
+    expect(await read(site, env)).toMatchObject({ warnings: [] });
+    const other = siteWith('g', 'one\n');
+    leaveConflict(other, 'g');
+    await expect(read(other, env)).rejects.toThrow('g has a merge conflict');
   });
 
   it.each([

@@ -13,6 +13,8 @@ import { type Finding, inspectWorkTree, type WorkFile } from './work-tree.js';
 export interface CheckedCheckout extends Checkout {
   /** HEAD's hash, with `-dirty` if a file differs from it or is not tracked. Empty if git names no commit. */
   readonly commit: string;
+  /** True if a warning means that the files can be older than the site's, whatever the commit is. */
+  readonly mayBeStale: boolean;
   /** They can contain control characters. */
   readonly warnings: readonly string[];
 }
@@ -46,7 +48,7 @@ export async function readCheckedCheckout(path: string, env: NodeJS.ProcessEnv):
 }
 
 /** @throws ConfigError */
-function check(git: Git, requested: readonly RequestedFile[]): Pick<CheckedCheckout, 'commit' | 'warnings'> {
+function check(git: Git, requested: readonly RequestedFile[]): Omit<CheckedCheckout, keyof Checkout> {
   const { directory } = git;
   const files = requested.flatMap(({ name, kind, content }) =>
     followLinks(directory, { path: name, content, kind: kind === 'source' ? 'SOURCE' : 'TEXT' }),
@@ -64,12 +66,15 @@ function check(git: Git, requested: readonly RequestedFile[]): Pick<CheckedCheck
   if (failure !== undefined)
     return {
       commit: '',
+      mayBeStale: true,
       warnings: [`cannot compare the files with their repository or find their commit: ${failure}`],
     };
+  const stale = linesOf(findings, 'STALE', directory);
   const suffix = findings.some(({ level }) => level === 'DIRTY') ? '-dirty' : '';
   return {
     commit: head === undefined ? '' : head + suffix,
-    warnings: linesOf(findings, 'WARNING', directory),
+    mayBeStale: stale.length > 0,
+    warnings: [...stale, ...linesOf(findings, 'WARNING', directory)],
   };
 }
 

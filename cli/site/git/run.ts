@@ -1,6 +1,7 @@
 // Runs git in a directory, without a prompt and without the network.
 
 import { spawnSync } from 'node:child_process';
+import { dirname } from 'node:path';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { clip } from '../../../shared/text.js';
 
@@ -33,6 +34,7 @@ export class GitError extends Error {
 export interface RunOptions {
   readonly input?: string;
   readonly maxBytes?: number;
+  readonly env?: NodeJS.ProcessEnv;
 }
 
 /** Methods throw a GitError. */
@@ -60,7 +62,7 @@ export class Git {
   /** Returns the trimmed output of a command that exits with 1 to answer "no", or undefined in that case. */
   query(...args: string[]): string | undefined {
     // A partial clone would ask its remote for a commit that it lacks.
-    const { status, stdout, stderr } = this.#spawn(args, {}, { GIT_NO_LAZY_FETCH: '1' });
+    const { status, stdout, stderr } = this.#spawn(args, { env: { GIT_NO_LAZY_FETCH: '1' } });
     if (status === 1) return undefined;
     if (status !== 0) throw this.#failure(stderr);
     return stdout.toString().trim();
@@ -72,8 +74,15 @@ export class Git {
   }
 
   /** Returns the items of an output in which each ends with `terminator`. */
-  list(args: readonly string[], terminator = '\0'): string[] {
-    return this.run(args).toString().split(terminator).slice(0, -1);
+  list(args: readonly string[], terminator = '\0', options: RunOptions = {}): string[] {
+    return this.run(args, options).toString().split(terminator).slice(0, -1);
+  }
+
+  /** Lists the index. In a hook of this repository, that is the temporary index of the commit in progress. */
+  listIndex(flags: readonly string[]): string[] {
+    const file = this.#env.GIT_INDEX_FILE;
+    const isOwn = file !== undefined && dirname(file) === this.query('rev-parse', '--absolute-git-dir');
+    return this.list(['ls-files', ...flags], '\0', isOwn ? { env: { GIT_INDEX_FILE: file } } : {});
   }
 
   /** Like {@link list}, for any number of paths. It runs nothing if there are none. */
@@ -84,7 +93,7 @@ export class Git {
     return items;
   }
 
-  #spawn(args: readonly string[], { input = '', maxBytes = maxOutputBytes }: RunOptions, env = {}) {
+  #spawn(args: readonly string[], { input = '', maxBytes = maxOutputBytes, env }: RunOptions) {
     const result = spawnSync('git', args, {
       cwd: this.directory,
       env: { ...this.#env, ...variables, ...env },

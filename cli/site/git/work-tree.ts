@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteWord } from '../../../shared/process/shell-words.js';
-import type { Git } from './run.js';
+import { type Git, GitError } from './run.js';
 
 export interface WorkFile {
   /** Relative to the directory in which git runs, and without a symbolic link among its parents. */
@@ -18,8 +18,8 @@ export interface WorkFile {
 export interface Finding {
   /** Absolute. */
   readonly path: string;
-  /** DIRTY means that the file differs from the commit, or is not in it. */
-  readonly level: 'REFUSAL' | 'WARNING' | 'DIRTY';
+  /** STALE is a warning that the file may be older than the commit. DIRTY means that it differs from the commit, or is not in it. */
+  readonly level: 'REFUSAL' | 'STALE' | 'WARNING' | 'DIRTY';
   /** Follows the path. */
   readonly message: string;
 }
@@ -72,7 +72,7 @@ export function inspectWorkTree(git: Git, commit: string | undefined, files: rea
 }
 
 function readIndex(git: Git): Index {
-  const entries = git.list(['ls-files', '-z', '-t', '--stage']).map((line): [string, IndexEntry] => {
+  const entries = git.listIndex(['-z', '-t', '--stage']).map((line): [string, IndexEntry] => {
     const [[tag, mode = '', id = '', stage], path] = splitLine(line);
     return [path, { mode, id, isUnmerged: stage !== '0', isSparse: tag === 'S' }];
   });
@@ -118,7 +118,7 @@ function inspectNested(
   const differs = findings.some(({ level }) => level === 'DIRTY');
   if (!differs || entry === undefined || inner.findCommit('HEAD') === entry.id) return findings;
   const message = `is a submodule at another commit than the repository records, as after "git pull"; unless you intend that, ${updateSubmodules}`;
-  return [...findings, ...findingAt(git, root, 'WARNING', message)];
+  return [...findings, ...findingAt(git, root, 'STALE', message)];
 }
 
 function indexProblem({ content, kind }: WorkFile, entry: IndexEntry | undefined): string | undefined {
@@ -134,7 +134,7 @@ function indexProblem({ content, kind }: WorkFile, entry: IndexEntry | undefined
 /** Finds the files that have the form in which git stores them, although a filter should have converted them. */
 function findUnfiltered(git: Git, index: Index, files: readonly ReadFile[]): Finding[] {
   const stored = files.filter(
-    ({ path, content, kind }) => kind !== 'LINK' && isBlob(content, index.get(path)?.id),
+    ({ path, content, kind }) => kind !== 'LINK' && isStoredForm(content, index.get(path)?.id),
   );
   const input = stored.map(({ path }) => `${path}\0`).join('');
   const fields = git.run(['check-attr', '-z', '--stdin', 'filter'], { input }).toString().split('\0');
@@ -142,18 +142,37 @@ function findUnfiltered(git: Git, index: Index, files: readonly ReadFile[]): Fin
     const filter = fields[3 * position + 2] ?? '';
     // The content shows whether a file of LFS is a pointer, also without git-lfs.
     if (['unspecified', 'unset', 'set', 'lfs'].includes(filter)) return [];
-    return findingAt(git, file.path, 'REFUSAL', filterProblem(git, filter, file));
+    return findingAt(
+      git,
+      file.path,
+      'REFUSAL',
+      filterProblem(git, filter, file, index.get(file.path)?.id ?? ''),
+    );
   });
 }
 
-function filterProblem(git: Git, filter: string, { path, content }: ReadFile): string | undefined {
-  const isSetUp = ['smudge', 'process', 'clean'].some(
-    (key) => git.query('config', '--get', `filter.${filter}.${key}`) !== undefined,
-  );
-  if (!isSetUp)
+function filterProblem(
+  git: Git,
+  filter: string,
+  { path, content }: ReadFile,
+  id: string,
+): string | undefined {
+  const has = (key: string) => git.query('config', '--get', `filter.${filter}.${key}`) !== undefined;
+  const convertsOnCheckout = has('smudge') || has('process');
+  if (!convertsOnCheckout && !has('clean'))
     return `needs the git filter ${filter}, which this clone lacks; set it up and check the file out again, or run "git config ${quoteWord(`filter.${filter}.smudge`)} cat" if the file is correct as it is`;
-  if (git.run(['cat-file', '--filters', `:./${path}`]).equals(content)) return undefined;
-  return `was checked out without its git filter ${filter}; delete the file, and restore it with "git checkout"`;
+  // Otherwise git passes the content through if the filter fails.
+  const required = ['-c', `filter.${filter}.required=true`];
+  try {
+    const isConverted = convertsOnCheckout
+      ? git.run([...required, 'cat-file', '--filters', `:./${path}`]).equals(content)
+      : git.query(...required, 'hash-object', '--', path) === id;
+    if (isConverted) return undefined;
+  } catch (error) {
+    if (!(error instanceof GitError)) throw error;
+    return `needs the git filter ${filter}, which fails; repair it, and check the file out again: ${error.message}`;
+  }
+  return `was checked out without its git filter ${filter}; set that up, delete the file, and restore it with "git checkout"`;
 }
 
 /** The attribute `eol=crlf` has the same effect in every clone, so it is the author's choice. */
@@ -177,6 +196,13 @@ function findDirty(git: Git, tree: Tree, files: readonly ReadFile[]): Finding[] 
   const ids = git.listFor(['hash-object'], convertible, '\n');
   const clean = new Set(convertible.filter((path, position) => ids[position] === tree.get(path)));
   return differing.filter(({ path }) => !clean.has(path)).flatMap(({ path }) => dirtyAt(git, path));
+}
+
+/** Git converts line endings even if a filter is missing. */
+function isStoredForm(content: Buffer, id: string | undefined): boolean {
+  if (isBlob(content, id)) return true;
+  if (!content.includes('\r\n')) return false;
+  return isBlob(Buffer.from(content.toString('latin1').replaceAll('\r\n', '\n'), 'latin1'), id);
 }
 
 function isBlob(content: Buffer, id: string | undefined): boolean {

@@ -113,11 +113,13 @@ export function revisionService(publishing: Publishing | undefined, log: Logger)
         return { plan: toWirePlan(page, {}), broken };
       })(call, callback),
     publishRevision: handler(publishSchema, async ({ publisher }, request, context) => {
+      const by = storableText(callerOf(context), 255);
       if (request.commitOnly) {
         await publisher.recordCommit(request);
+        const { id: revision, commit } = request;
+        log.info({ event: 'commit_recorded', revision, commit, by }, `the site's commit is now ${commit}`);
         return { lateMembers: [] };
       }
-      const by = storableText(callerOf(context), 255);
       return { lateMembers: await publisher.publish(request, by, context.signal) };
     }),
   };

@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';
+import { labelOf } from '../../../../shared/model/secret-name.js';
 import { count } from '../../../../shared/text.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import type { PeerSettings } from '../../cluster/peer-settings.js';
@@ -9,11 +10,7 @@ import type { ProfileSource } from '../../configuration/profiles/profile-source.
 import { secretWarning } from '../../configuration/profiles/secret-values.js';
 import { hasSecretFile } from '../../configuration/profiles/secrets/read.js';
 import type { SecretStore } from '../../configuration/profiles/secrets/secret-store.js';
-import {
-  labelOf,
-  type StoredSecrets,
-  type StoredValue,
-} from '../../configuration/profiles/secrets/stored-secrets.js';
+import type { StoredSecrets, StoredValue } from '../../configuration/profiles/secrets/stored-secrets.js';
 import type { EventSink } from '../../model/event.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import { ControlError } from '../../operator/control-error.js';
@@ -139,7 +136,7 @@ export class SecretCommands {
     if (await hasSecretFile(this.#options.secretsDirectory, name)) return;
     const users = node === undefined ? listing : await this.#profilesOf(node, listing);
     if (users.length === 0) return;
-    const message = `${labelOf(target)} is in use by ${users.length === 1 ? 'the profile' : 'the profiles'} ${users.join(', ')}, and cannot be recovered. Without it, nodes keep their files but cannot be updated, and new ones wait. To delete it anyway, pass --force`;
+    const message = `${labelOf(target)} is in use by ${users.length === 1 ? 'the profile' : 'the profiles'} ${users.join(', ')}. A deleted value cannot be recovered. Without it, nodes keep their files but cannot be updated, and new ones wait. To delete it anyway, pass --force`;
     throw new ControlError('NOT_NOW', 'SECRET_IN_USE', message);
   }
 

@@ -4,11 +4,12 @@
 import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
 import { Semaphore } from '../../../../../shared/async/semaphore.js';
+import { labelOf, type SecretAddress } from '../../../../../shared/model/secret-name.js';
 import type { Secret } from '../../../../../shared/trust/secret.js';
 import type { KeyedEntry, KeyedStore } from '../../../store/keyed-store.js';
 import type { SecretValue } from '../secret-values.js';
 import { SecretCipher } from './cipher.js';
-import { labelOf, type SecretAddress, StoredSecrets, type StoredValue } from './stored-secrets.js';
+import { StoredSecrets, type StoredValue } from './stored-secrets.js';
 
 const valueSchema = z.object({
   format: z.literal(1),

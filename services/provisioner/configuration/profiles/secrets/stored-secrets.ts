@@ -1,12 +1,7 @@
 // The decrypted secrets of the store at one moment.
 
+import type { SecretAddress } from '../../../../../shared/model/secret-name.js';
 import type { ListedSecret, SecretValue } from '../secret-values.js';
-
-export interface SecretAddress {
-  readonly name: string;
-  /** Undefined for a value that all nodes share. */
-  readonly node?: string | undefined;
-}
 
 export interface StoredValue extends SecretAddress {
   readonly by: string;
@@ -17,11 +12,6 @@ export interface StoredValue extends SecretAddress {
   readonly value: SecretValue;
   /** The size of the encrypted value. */
   readonly bytes: number;
-}
-
-/** Returns, for example, `db_password for db-1`. */
-export function labelOf({ name, node }: SecretAddress): string {
-  return node === undefined ? name : `${name} for ${node}`;
 }
 
 export class StoredSecrets {
