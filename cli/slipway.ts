@@ -11,6 +11,7 @@ import { productVersion } from '../shared/telemetry/version.js';
 import { TrustError } from '../shared/trust/trust-error.js';
 import { CommandError, exitCodes, SilentExitError } from './command-error.js';
 import { commandTable } from './command-table.js';
+import { contextReminder } from './context-reminder.js';
 import type { Terminal } from './terminal.js';
 
 /**
@@ -19,6 +20,13 @@ import type { Terminal } from './terminal.js';
  * @param args the arguments after the program name
  */
 export async function runSlipway(args: readonly string[], terminal: Terminal): Promise<number> {
+  const reminder = contextReminder(args, terminal);
+  const exitCode = await runCommand(args, reminder?.terminal ?? terminal);
+  reminder?.finish();
+  return exitCode;
+}
+
+async function runCommand(args: readonly string[], terminal: Terminal): Promise<number> {
   try {
     if (args[0] === '__complete') await complete(args.slice(1), terminal);
     else {

@@ -70,6 +70,7 @@ const undoOptions = [
   'force',
   'allowRemoval',
   'allowBreaking',
+  'allowDeferred',
   'base',
 ] as const;
 const applyOptions = [...undoOptions, 'undoOnFailure', 'commit', 'profilesFile'] as const;

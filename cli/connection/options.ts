@@ -11,6 +11,7 @@ import {
   type Settings,
 } from '../../client/settings.js';
 import { durationMs } from '../../shared/config/durations.js';
+import { joinWords } from '../../shared/process/shell-words.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { parseTimeout } from '../options/parsers.js';
 import type { Terminal } from '../terminal.js';
@@ -84,4 +85,12 @@ export function connectionWords(options: ConnectionOptions): string[] {
     ...flag('tls-ca', options.tlsCa),
     ...(options.insecure ? ['--insecure'] : []),
   ];
+}
+
+/** Returns a `slipway` command line with these words, which is not escaped for a terminal. */
+export type CommandOf = (...words: string[]) => string;
+
+/** Makes command lines that connect to the same provisioner. */
+export function commandsFor(options: ConnectionOptions): CommandOf {
+  return (...words) => joinWords(['slipway', ...words, ...connectionWords(options)]);
 }

@@ -146,7 +146,9 @@ test('an admin sets, rotates and deletes secrets, which survive a restore and le
   await stop();
   expect(await ok('restore', site.file, site.site, '--force')).toContain('stored secrets');
   await start();
+  expect(outputs.join()).not.toContain('old values');
   await apply('v2');
+  expect(outputs.at(-1)).toContain('its secrets can have old values');
   await ok('identity', 'open');
   await hasProblems([]);
   expect(JSON.parse(await admin('secret', 'list', '--json')).secrets).toMatchObject([
@@ -159,6 +161,13 @@ test('an admin sets, rotates and deletes secrets, which survive a restore and le
     `${rotated.value} ${ownA.value}`,
     `${rotated.value} ${rotatedB.value}`,
   ]);
+
+  const deletion = `slipway secret delete own --node ${onA}`;
+  const retired = await admin('identity', 'retire', onA);
+  expect(retired).toContain(deletion);
+  expect(retired).toContain('shared secrets: shared.');
+  expect(await admin('identity', 'forget', onA)).toContain(deletion);
+  await admin(...deletion.split(' ').slice(1));
 
   const sources = {
     dump: readFileSync(await postgres().dump(database.name, 'plain'), 'utf8'),

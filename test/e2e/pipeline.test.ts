@@ -75,11 +75,14 @@ test('a pull request is checked, rehearsed and compared in a shallow clone', {
   );
 });
 
-test('a pull request passes in a full clone, and fails if a node loses its profile', {
+test('a pull request passes in a full clone, and fails for conflict markers or a lost profile', {
   timeout: 200_000,
   tags: 'extended',
 }, async () => {
   expect(await pullRequest({ motd: 'two\n' }, [])).toEqual(ended(0, '2 nodes changed, 1 unchanged'));
+  expect(await pullRequest({ motd: 'space \r\n \ttab\n\n' }, [])).toEqual(ended(0, '2 nodes changed'));
+  const conflict = { motd: '<<<<<<< a\none\n=======\ntwo\n>>>>>>> b\n' };
+  expect(await pullRequest(conflict, [])).toEqual(ended(2, 'leftover conflict marker'));
   const misspelt = { 'nodes.csv': rows.replace(',web', ',wbe') };
   expect(await pullRequest(misspelt, [])).toEqual(ended(1, 'web-1.example.net: no profile matches'));
 });
@@ -134,4 +137,13 @@ test('merges reach the nodes in the order of their commits', { timeout: 400_000 
   expect([motd('web-1'), motd('web-2'), await siteCommit()]).toEqual(['four\n', 'three\n', origin.head]);
   boot('b', userData, 'web-2.example.net');
   await expect.poll(() => motd('web-2'), patiently).toBe('four\n');
+
+  // A merge freezes a node, but cannot take a node's profile away.
+  const frozen = rows.replace('web-1.example.net,web', 'web-1.example.net,held');
+  const lost = frozen.replace(',web', ',wbe');
+  expect(await apply(merge({ 'nodes.csv': lost }))).toEqual(ended(1, 'breaks 1 configured node'));
+  expect(await apply(merge({ 'nodes.csv': frozen, motd: 'five\n' }))).toEqual(
+    ended(0, 'freezes 1 configured node'),
+  );
+  expect([motd('web-1'), motd('web-2')]).toEqual(['four\n', 'five\n']);
 });

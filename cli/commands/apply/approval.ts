@@ -14,7 +14,7 @@ import { followChange, type Outcome } from './follow-change.js';
 import { Proposal } from './proposal.js';
 import { prepareReview, type Review, warnAboutReview } from './review.js';
 import { reviewText } from './review-text.js';
-import type { Context } from './runner.js';
+import type { Context, Flags } from './runner.js';
 
 /** Shows the review, asks, and follows the change. @param outcomeIfDeclined as for `confirm` */
 export async function askAndApply(
@@ -23,19 +23,15 @@ export async function askAndApply(
   outcomeIfDeclined?: string,
 ): Promise<Outcome> {
   const { flags, terminal } = context;
-  const { proposal, commits, options, selected, booting, broken, leftOut } = review;
+  const { proposal, commits, options, selected, booting, leftOut } = review;
   const { write, view } = textOutput(terminal, (flags.json ?? flags.detach) === true);
   if (!proposal.publishes && !review.plan.updatesEnabled)
     throw new CommandError('updates need node_keys, which is off; use slipway reprovision');
   write(reviewText(review, flags.full === true, view));
   await warnAboutReview(review, context);
   const document = { ...unstartedDocument('update', flags, selected), leftOut, published: false };
-  const refusal = commitRefusal(proposal, commits, flags);
+  const refusal = commitRefusal(proposal, commits, flags) ?? breakageRefusal(review, flags);
   if (refusal !== undefined) return { document, error: refusal };
-  if (broken.length > 0 && !flags.allowBreaking && proposal.undo === undefined) {
-    const message = `nothing was published, because the revision breaks ${count(broken.length, 'configured node')}; correct it, or pass --allow-breaking`;
-    return { document, error: new CommandError(message) };
-  }
   // Without a flag, the command changes nothing unless it asks.
   if ((flags.yes ?? flags.allowOlder) && !flags.dryRun) await recordCommit(proposal, commits, context);
   if (!proposal.publishes && selected.length + booting.length === 0) {
@@ -94,4 +90,17 @@ function questionOf(
       ? `publish revision ${shortRevision(proposal.response.id)}`
       : `undo change ${shortChange(proposal.undo.change.id)}`;
   return { action: publish, site, details: nodes > 0 ? ` and ${update}${paceOf(flags, nodes)}` : '' };
+}
+
+function breakageRefusal({ proposal, broken }: Review, flags: Flags): CommandError | undefined {
+  if (flags.allowBreaking || proposal.undo !== undefined) return undefined;
+  const others = broken.filter(({ reason }) => reason !== 'DEFERRED');
+  const refused = flags.allowDeferred ? others : broken;
+  if (refused.length === 0) return undefined;
+  const nodes = count(refused.length, 'configured node');
+  const problem =
+    others.length === 0
+      ? `freezes ${nodes}; if you intend that, pass --allow-deferred`
+      : `breaks ${nodes}; correct it, or pass --allow-breaking`;
+  return new CommandError(`nothing was published, because the revision ${problem}`);
 }

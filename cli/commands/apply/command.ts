@@ -46,6 +46,7 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
       '--allow-breaking',
       'publish even if configured nodes would be refused, fail or lose their profile',
     )
+    .option('--allow-deferred', 'publish even if a profile defers configured nodes, which freezes them')
     .option('--allow-older', "publish with --yes even if the checkout does not contain the site's commit")
     .option('--full', 'list every file, group, node and path')
     .addHelpText('after', notes);

@@ -110,7 +110,7 @@ export function commitRefusal(
   const isGuarded = proposal.response.requireNewerCommit === true && flags.yes === true;
   if (!isGuarded || !proposal.replaces || isAccepted(proposal, commits, flags)) return undefined;
   return new CommandError(
-    "nothing was published, because the checkout may be older than the site's revision, and the site has require_newer_commit; follow the warning above, or pass --allow-older",
+    "nothing was published, because the checkout may be older than the site's revision, and the site has require_newer_commit; follow the warning above, or pass --allow-older to replace that revision on purpose",
   );
 }
 

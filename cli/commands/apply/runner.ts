@@ -20,6 +20,7 @@ export interface Flags extends RolloutFlags {
   readonly undo?: string;
   readonly undoOnFailure?: true;
   readonly allowBreaking?: true;
+  readonly allowDeferred?: true;
   readonly allowOlder?: true;
   readonly full?: true;
 }
@@ -80,6 +81,7 @@ export function optionsOf(flags: Flags, { undo }: Proposal): ChangeOptions {
     force: flags.force === true,
     allowRemoval: flags.allowRemoval === true,
     allowBreaking: flags.allowBreaking === true,
+    allowDeferred: flags.allowDeferred,
     undoOnFailure: flags.undoOnFailure === true,
     undo: undo?.change.id ?? '',
   });

@@ -14,7 +14,7 @@ import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
 import { withIdentities } from '../../connection/connect.js';
-import { connectionWords } from '../../connection/options.js';
+import { commandsFor } from '../../connection/options.js';
 import { fetchSiteLabel, labelSite } from '../../connection/site-label.js';
 import { bindingLines } from '../../presentation/fleet/identities.js';
 import { printJson } from '../../presentation/json/print.js';
@@ -45,7 +45,7 @@ export async function retire(
         describe: ({ remains }, { identity }) =>
           `Retired ${identity}.${remains ? '' : ' Its delivered credentials stay valid until they expire.'}`,
         details: ({ remains }, { identity }) =>
-          remainsLines(identity, remains, describedTokens, connectionWords(options)),
+          remainsLines(identity, remains, describedTokens, commandsFor(options)),
       },
       options,
       terminal,
@@ -85,6 +85,8 @@ export function forget(
         send: (request) => call(client.forgetIdentity, request),
         describe: (_, { identity }) =>
           `Forgot ${identity}. Any machine in provisioning mode with a valid token can take the name.`,
+        details: ({ remains }, { identity }) =>
+          remainsLines(identity, remains, new Set(), commandsFor(options)),
       },
       options,
       terminal,

@@ -1,29 +1,32 @@
-// Describes what outlasts a node's retirement, with the next step for each part.
+// Describes what remains of a retired or forgotten node, with the next step for each part.
 
 import type { NodeRemains, RemainingToken } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { describeCredential, isCredentialId } from '../../../shared/model/installation.js';
-import { joinWords } from '../../../shared/process/shell-words.js';
 import { count } from '../../../shared/text.js';
+import type { CommandOf } from '../../connection/options.js';
 
 /**
  * Returns indented lines that are not escaped for a terminal.
  *
  * @param remains undefined if the provisioner is older than 0.6.0
  * @param describedTokens the fingerprints that earlier nodes have shown, to which this one's is added
- * @param connection the flags that select the site
  */
 export function remainsLines(
   identity: string,
   remains: NodeRemains | undefined,
   describedTokens: Set<string>,
-  connection: readonly string[],
+  commandOf: CommandOf,
 ): string[] {
   if (remains === undefined) return [];
-  const { token, unchecked } = remains;
-  const lines = [...credentialLines(remains), ...secretLines(identity, remains, connection)];
+  const { sharedSecrets, token, unchecked } = remains;
+  const lines = [...credentialLines(remains), ...secretLines(identity, remains, commandOf)];
+  if (sharedSecrets.length > 0)
+    lines.push(
+      `It can hold shared secrets: ${sharedSecrets.join(', ')}. If the machine is not wiped, replace them.`,
+    );
   if (token !== undefined && !describedTokens.has(token.fingerprint)) {
     describedTokens.add(token.fingerprint);
-    lines.push(...tokenLines(token, connection));
+    lines.push(...tokenLines(token, commandOf));
   }
   lines.push(...unchecked.map((each) => `Could not check ${each}. Repeat the command to check again.`));
   return lines.map((line) => `  ${line}`);
@@ -44,22 +47,20 @@ function credentialLines({ credentials }: NodeRemains): string[] {
 function secretLines(
   identity: string,
   { secrets, storedSecrets }: NodeRemains,
-  connection: readonly string[],
+  commandOf: CommandOf,
 ): string[] {
   const names = [...secrets, ...storedSecrets].sort();
   if (names.length === 0) return [];
   return [
     `Its own secrets remain: ${names.join(', ')}. Withdraw them wherever they are accepted, and delete them:`,
     ...secrets.map((name) => `  the file ${name}/${identity} in secrets_dir`),
-    ...storedSecrets.map(
-      (name) => `  ${joinWords(['slipway', 'secret', 'delete', name, '--node', identity, ...connection])}`,
-    ),
+    ...storedSecrets.map((name) => `  ${commandOf('secret', 'delete', name, '--node', identity)}`),
   ];
 }
 
 function tokenLines(
   { fingerprint, termsKnown, expiresAt, usesLeft }: RemainingToken,
-  connection: readonly string[],
+  commandOf: CommandOf,
 ): string[] {
   const machines = usesLeft === undefined ? 'any number of machines' : count(usesLeft, 'more machine');
   const until = expiresAt === undefined ? 'and never expires' : `until ${expiresAt.toISOString()}`;
@@ -67,6 +68,6 @@ function tokenLines(
     termsKnown
       ? `Its token can still enrol ${machines}, ${until}.`
       : 'Its token is not revoked, and may still be valid.',
-    `  Unless new machines need that token, run: ${joinWords(['slipway', 'token', 'revoke', fingerprint, ...connection])}`,
+    `  Unless new machines need that token, run: ${commandOf('token', 'revoke', fingerprint)}`,
   ];
 }

@@ -3,7 +3,12 @@
 import { messageOf } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { withFirstConnection } from '../../connection/first-connection.js';
-import { type ConnectionOptions, connectionWords } from '../../connection/options.js';
+import {
+  type CommandOf,
+  type ConnectionOptions,
+  commandsFor,
+  connectionWords,
+} from '../../connection/options.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { table } from '../../presentation/text/table.js';
 import { viewOf } from '../../presentation/text/view.js';
@@ -75,7 +80,7 @@ export async function listOperators(options: ListOptions, terminal: Terminal): P
   const inFiles = holders.map((each) => fromFile(each, site, terminal.now()));
   const operators = rowsOf(combine(inFiles, listing), revocations);
   if (options.json) terminal.out(jsonDocument({ operators, liveTokens: tokensForJson(live) }));
-  else printRows(operators, live, terminal);
+  else printRows(operators, live, commandsFor(options), terminal);
 }
 
 /** Never rejects. */
@@ -119,7 +124,12 @@ function tokensForJson({ tokens, whyUnknown }: LiveTokens): object[] | undefined
   return tokens.map(({ fingerprint, issuedBy, expiresAt }) => ({ fingerprint, issuedBy, expiresAt }));
 }
 
-function printRows(operators: readonly Row[], { tokens, whyUnknown }: LiveTokens, terminal: Terminal): void {
+function printRows(
+  operators: readonly Row[],
+  { tokens, whyUnknown }: LiveTokens,
+  commandOf: CommandOf,
+  terminal: Terminal,
+): void {
   const columns = ['NAME', 'ROLE', 'EXPIRES', 'STATE', 'KEY HASH', 'LAST USED'].map((title) => ({
     title,
     noTruncate: true as const,
@@ -134,7 +144,7 @@ function printRows(operators: readonly Row[], { tokens, whyUnknown }: LiveTokens
   else terminal.out(`${table(columns, rows, viewOf(terminal)).join('\n')}\n`);
   for (const name of [...new Set(tokens.map(({ issuedBy }) => issuedBy))].sort()) {
     const own = tokens.filter(({ issuedBy }) => issuedBy === name);
-    terminal.out(`\n${liveTokenLines(name, own).join('\n')}\n`);
+    terminal.out(`\n${liveTokenLines(name, own, commandOf).join('\n')}\n`);
   }
   if (whyUnknown !== undefined && operators.some(({ role }) => role === 'admin'))
     terminal.err(`the admins' tokens are not listed: ${printable(whyUnknown)}\n`);

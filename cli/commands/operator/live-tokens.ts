@@ -6,6 +6,7 @@ import { TokenServiceService, type TokenSummary } from '../../../shared/gen/slip
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { type OperatorConnection, statusOf } from '../../connection/first-connection.js';
+import type { CommandOf } from '../../connection/options.js';
 import { fetchTokens } from '../../connection/tokens.js';
 import { abbreviationLength, tokenState } from '../../presentation/tokens.js';
 
@@ -35,7 +36,11 @@ export async function fetchLiveTokens(connection: OperatorConnection, now: Date)
 }
 
 /** Returns a heading, a line for each token, and the commands that revoke them. */
-export function liveTokenLines(name: string, tokens: readonly TokenSummary[]): string[] {
+export function liveTokenLines(
+  name: string,
+  tokens: readonly TokenSummary[],
+  commandOf: CommandOf,
+): string[] {
   const abbreviations = tokens.map(({ fingerprint }) => fingerprint.slice(0, abbreviationLength));
   const lines = [
     `${name} has ${count(tokens.length, 'live token')}:`,
@@ -43,7 +48,7 @@ export function liveTokenLines(name: string, tokens: readonly TokenSummary[]): s
   ];
   for (let start = 0; start < tokens.length; start += maxPerCommand)
     lines.push(
-      `  To revoke: slipway token revoke ${abbreviations.slice(start, start + maxPerCommand).join(' ')}`,
+      `  To revoke: ${commandOf('token', 'revoke', ...abbreviations.slice(start, start + maxPerCommand))}`,
     );
   return lines.map((line) => printable(line));
 }

@@ -6,6 +6,7 @@ import { TokenSummary } from '../../../shared/gen/slipway/provisioner/v1/tokens.
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { CommandError } from '../../command-error.js';
 import type { OperatorConnection } from '../../connection/first-connection.js';
+import { commandsFor } from '../../connection/options.js';
 import { describeRemains } from './remains.js';
 
 const now = new Date('2030-01-01');
@@ -26,7 +27,14 @@ async function remainsWith(answers: Readonly<Record<string, object | status>>): 
     if (typeof answer === 'object') return answer;
     throw new CommandError('refused', { cause: new RpcError(answer, 'refused') });
   };
-  return (await describeRemains({ call } as unknown as OperatorConnection, [leaver], now)).join('\n');
+  return (
+    await describeRemains(
+      { call } as unknown as OperatorConnection,
+      [leaver],
+      now,
+      commandsFor({ context: 'eu', timeout: 1 }),
+    )
+  ).join('\n');
 }
 
 test("names only the person's live tokens, and the work that can still change nodes", async () => {
@@ -56,10 +64,10 @@ test("names only the person's live tokens, and the work that can still change no
   });
   expect(text).toContain('111111111111  3 uses left, until 2030-02-01');
   expect(text.match(/slipway \w+ (?:revoke|stop) .*|change \S+/g)).toEqual([
-    'slipway token revoke 111111111111',
-    'slipway rollout stop running',
-    'slipway rollout stop resumed',
-    'slipway rollout stop absent',
+    'slipway token revoke 111111111111 --context eu',
+    'slipway rollout stop running --context eu',
+    'slipway rollout stop resumed --context eu',
+    'slipway rollout stop absent --context eu',
     'change active-true',
   ]);
 });

@@ -9,6 +9,7 @@ import {
   RolloutState,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { type OperatorConnection, statusOf } from '../../connection/first-connection.js';
+import type { CommandOf } from '../../connection/options.js';
 import type { KnownCertificate } from './known.js';
 import { fetchLiveTokens, liveTokenLines } from './live-tokens.js';
 
@@ -17,12 +18,13 @@ export async function describeRemains(
   connection: OperatorConnection,
   revoked: readonly KnownCertificate[],
   now: Date,
+  commandOf: CommandOf,
 ): Promise<string[]> {
   const names = new Set(revoked.map(({ callerName }) => callerName).filter(Boolean));
   if (names.size === 0) return ['The key has no known name, so its tokens and rollouts were not checked.'];
   const [tokens, work] = await Promise.all([
-    tokenLines(connection, names, now),
-    workLines(connection, names, now),
+    tokenLines(connection, names, now, commandOf),
+    workLines(connection, names, now, commandOf),
   ]);
   const lines = [...tokens, ...work];
   if (revoked.some(({ role }) => role === 'admin'))
@@ -36,6 +38,7 @@ export async function describeRemains(
 export function otherKeyLines(
   revoked: readonly KnownCertificate[],
   known: readonly KnownCertificate[],
+  commandOf: CommandOf,
 ): string[] {
   const others = known.filter(
     ({ callerName, keyHash, state }) =>
@@ -45,7 +48,8 @@ export function otherKeyLines(
       !revoked.some((each) => each.keyHash === keyHash),
   );
   const lines = others.map(
-    ({ name, keyHash }) => `${name} has another key. To revoke it: slipway operator revoke ${keyHash}`,
+    ({ name, keyHash }) =>
+      `${name} has another key. To revoke it: ${commandOf('operator', 'revoke', keyHash)}`,
   );
   return [...new Set(lines)];
 }
@@ -54,6 +58,7 @@ async function tokenLines(
   connection: OperatorConnection,
   names: ReadonlySet<string>,
   now: Date,
+  commandOf: CommandOf,
 ): Promise<string[]> {
   const { tokens, whyUnknown } = await fetchLiveTokens(connection, now);
   return [...names].flatMap((name) => {
@@ -61,7 +66,7 @@ async function tokenLines(
       return `The tokens of ${name} were not checked: ${whyUnknown}. "slipway token list" shows them.`;
     const own = tokens.filter(({ issuedBy }) => issuedBy === name);
     return own.length > 0
-      ? liveTokenLines(name, own)
+      ? liveTokenLines(name, own, commandOf)
       : `The provisioner has issued no live token to ${name}.`;
   });
 }
@@ -70,13 +75,14 @@ async function workLines(
   { call }: OperatorConnection,
   names: ReadonlySet<string>,
   now: Date,
+  commandOf: CommandOf,
 ): Promise<string[]> {
   const rollouts = call(RolloutServiceService.listRollouts, {}).then((response) =>
     response.rollouts
       .filter((each) => (names.has(each.startedBy) || names.has(each.resumedBy)) && canStillAct(each, now))
       .map(({ id, startedBy, resumedBy }) => {
         const who = names.has(startedBy) ? startedBy : resumedBy;
-        return `The rollout ${id} of ${who} continues. To stop it: slipway rollout stop ${id}`;
+        return `The rollout ${id} of ${who} continues. To stop it: ${commandOf('rollout', 'stop', id)}`;
       }),
   );
   // A change that has a rollout is stopped through it.

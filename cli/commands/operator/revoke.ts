@@ -10,7 +10,7 @@ import { CommandError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
 import { withOperators } from '../../connection/connect.js';
 import { type OperatorConnection, statusOf } from '../../connection/first-connection.js';
-import type { ConnectionOptions } from '../../connection/options.js';
+import { type ConnectionOptions, commandsFor } from '../../connection/options.js';
 import { fetchSiteLabel } from '../../connection/site-label.js';
 import type { SiteChoice } from '../../site/find.js';
 import { secretsReminder } from '../../site/kubernetes/reminder.js';
@@ -96,6 +96,7 @@ async function revokeAtProvisioner(
   terminal: Terminal,
 ): Promise<Outcome> {
   const now = terminal.now();
+  const commandOf = commandsFor(options);
   const listing = await fetchListing(connection);
   const inFiles = site ? holdersOf(site, terminal.err).map((each) => fromFile(each, site, now)) : [];
   const known = combine(inFiles, listing);
@@ -108,7 +109,9 @@ async function revokeAtProvisioner(
     await confirm({ action, site: await fetchSiteLabel(connection) }, terminal);
   }
   // Asking afterwards also finds a token from the last moment, but needs a certificate that still works.
-  const earlier = isOwn ? await describeRemains(connection, selection.certificates, now) : undefined;
+  const earlier = isOwn
+    ? await describeRemains(connection, selection.certificates, now, commandOf)
+    : undefined;
   const reach = await revokeKeys(connection, selection, ownKey).catch((error: Error) => {
     const code = statusOf(error);
     if (!site?.revocationFiles.length || !outages.includes(code)) throw error;
@@ -119,12 +122,12 @@ async function revokeAtProvisioner(
   const remains =
     reach.enforcedBy.length === 0
       ? ['Tokens and rollouts were not checked, because the provisioner has not confirmed the revocation.']
-      : (earlier ?? (await describeRemains(connection, selection.certificates, now)));
+      : (earlier ?? (await describeRemains(connection, selection.certificates, now, commandOf)));
   return {
     ...reach,
     selection,
     listing,
-    remains: [...otherKeyLines(selection.certificates, known), ...remains],
+    remains: [...otherKeyLines(selection.certificates, known, commandOf), ...remains],
   };
 }
 

@@ -27,3 +27,9 @@ test('names the outdated and blocked nodes, and a command for the same site', ()
   ]);
   expect(deletionLines({ outdated: [], blocked: [] }, command)).toEqual([]);
 });
+
+test('refuses a Git LFS pointer as a value', async () => {
+  const input = `version https://git-lfs.github.com/spec/v1\noid sha256:${'a'.repeat(64)}\nsize 20\n`;
+  const result = await slipway(['secret', 'set', 'pw'], { input });
+  expect(result).toMatchObject({ code: 2, err: expect.stringContaining('Git LFS pointer') });
+});

@@ -1,12 +1,11 @@
 // Finds and describes the nodes that a change of a secret affects.
 
 import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { joinWords } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
 import type { Connection } from '../../connection/connect.js';
-import { type ConnectionOptions, connectionWords } from '../../connection/options.js';
+import { type ConnectionOptions, commandsFor } from '../../connection/options.js';
 import { fetchPlan, planApiOf } from '../../connection/plan.js';
 import { filterOf } from '../../options/node-filter.js';
 import { withNodeProgress } from '../../presentation/text/progress.js';
@@ -67,7 +66,7 @@ function isAffected(
 /** Returns the command that updates only the nodes that use the secret. */
 export function updateCommand({ name, node }: SecretChange, options: ConnectionOptions): string {
   const selection = node === undefined ? ['--secret', name] : [node];
-  return printable(joinWords(['slipway', 'update', ...selection, ...connectionWords(options)]));
+  return printable(commandsFor(options)('update', ...selection));
 }
 
 /** Returns the lines, with their line breaks, that follow `secret set`. */

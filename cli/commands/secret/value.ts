@@ -7,6 +7,7 @@ import { maxStoredSecretBytes } from '../../../shared/model/secret-name.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { UsageError } from '../../command-error.js';
 import { peek } from '../../files/streams.js';
+import { lfsDigestOf } from '../../site/git/lfs.js';
 import type { Terminal } from '../../terminal.js';
 
 const prompt = 'Type or paste the value, which is not shown. Then press Enter and Ctrl-D.\n';
@@ -16,6 +17,8 @@ export async function readValue(file: string | undefined, terminal: Terminal): P
   const value = await readBytes(file === '-' ? undefined : file, terminal).catch((cause: unknown) => {
     throw new UsageError(`cannot read the value: ${printable(messageOf(cause))}`, { cause });
   });
+  if (lfsDigestOf(value) !== undefined)
+    throw new UsageError('the value is a Git LFS pointer instead of its content; run "git lfs pull"');
   if (value.length <= maxStoredSecretBytes) return value;
   throw new UsageError(
     `the value is larger than the limit of ${maxStoredSecretBytes / 1_024} KiB; a file in secrets_dir can have 1 MiB`,

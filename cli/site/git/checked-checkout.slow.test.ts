@@ -203,8 +203,8 @@ describe('the check refuses', () => {
     await expect(read(site, withoutGit)).rejects.toThrow(`${name} has the markers of a merge conflict`);
   });
 
-  it('no conflict in a file that is not published, and no committed markers', async () => {
-    const site = siteWith('f', '<<<<<<< a\n=======\n>>>>>>> b\n', { README: 'one\n' });
+  it('no conflict in a file that is not published', async () => {
+    const site = siteWith('f', 'Title\n=======\n', { README: 'one\n' });
     leaveConflict(site, 'README');
     await expectClean(site);
   });
@@ -221,6 +221,14 @@ describe('the check refuses', () => {
 });
 
 describe('the check warns', () => {
+  it('about committed conflict markers', async () => {
+    const site = siteWith('f', '<<<<<<< a\n=======\n>>>>>>> b\n');
+    expect(await read(site)).toMatchObject({
+      commit: site.head,
+      warnings: ['f has the markers of a merge conflict; resolve it'],
+    });
+  });
+
   it('about a source whose line endings depend on the clone', async () => {
     const site = siteWith('run', '#!/bin/sh\n');
     const clone = () => site.clone('-c', 'core.autocrlf=true');

@@ -55,8 +55,8 @@ function check(git: Git, requested: readonly RequestedFile[]): Omit<CheckedCheck
   );
   const { head, findings, failure } = readGitState(git, files);
   const unfinished = files.flatMap(({ path, content }): Finding[] => {
-    const message = content && contentProblem(content, failure !== undefined);
-    return message === undefined ? [] : [{ path: join(directory, path), level: 'REFUSAL', message }];
+    const finding = content && contentFinding(content, failure !== undefined);
+    return finding === undefined ? [] : [{ ...finding, path: join(directory, path) }];
   });
   const refusals = linesOf([...unfinished, ...findings], 'REFUSAL', directory);
   if (refusals.length > 0) {
@@ -74,7 +74,7 @@ function check(git: Git, requested: readonly RequestedFile[]): Omit<CheckedCheck
   return {
     commit: head === undefined ? '' : head + suffix,
     mayBeStale: stale.length > 0,
-    warnings: [...stale, ...linesOf(findings, 'WARNING', directory)],
+    warnings: [...stale, ...linesOf([...unfinished, ...findings], 'WARNING', directory)],
   };
 }
 
@@ -101,15 +101,22 @@ function isInRepository(directory: string): boolean {
  *
  * @param lacksIndex true if git cannot list the unmerged files of the repository
  */
-function contentProblem(content: Buffer, lacksIndex: boolean): string | undefined {
+function contentFinding(content: Buffer, lacksIndex: boolean): Omit<Finding, 'path'> | undefined {
+  const refusal = (message: string) => ({ level: 'REFUSAL', message }) as const;
   if (lfsDigestOf(content) !== undefined)
-    return 'is a Git LFS pointer instead of its content; install git-lfs, and run "git lfs install --local" and "git lfs pull" in its repository';
+    return refusal(
+      'is a Git LFS pointer instead of its content; install git-lfs, and run "git lfs install --local" and "git lfs pull" in its repository',
+    );
   if (content.toString('latin1', 0, gitCryptHeader.length) === gitCryptHeader)
-    return 'is still encrypted by git-crypt; run "git-crypt unlock"';
-  if (!lacksIndex) return undefined;
+    return refusal('is still encrypted by git-crypt; run "git-crypt unlock"');
+  if (!content.includes('<<<<<<< ')) return undefined;
   const text = content.toString('latin1');
-  const hasMarkers = [/^<{7} /m, /^={7}\r?$/m, /^>{7} /m].every((marker) => marker.test(text));
-  return hasMarkers ? 'has the markers of a merge conflict; resolve it' : undefined;
+  if (![/^<{7} /m, /^={7}\r?$/m, /^>{7} /m].every((marker) => marker.test(text))) return undefined;
+  // A file that git considers resolved can have such lines on purpose.
+  return {
+    level: lacksIndex ? 'REFUSAL' : 'WARNING',
+    message: 'has the markers of a merge conflict; resolve it',
+  };
 }
 
 /** Returns a line for the first finding of each path. */

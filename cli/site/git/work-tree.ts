@@ -181,7 +181,7 @@ function findConvertedSources(git: Git, files: readonly ReadFile[]): Finding[] {
     kind === 'SOURCE' && content.includes('\r\n') ? path : [],
   );
   const message =
-    'has CRLF line endings here, but LF in git, and nodes receive it as it is; clone with "git clone -c core.autocrlf=false -c core.eol=lf", or give it eol=lf or eol=crlf in .gitattributes';
+    'has CRLF line endings here, but LF in git, and nodes receive it as it is; clone with "git clone -c core.autocrlf=false -c core.eol=lf", or give it eol=lf or eol=crlf in .gitattributes, delete it, and restore it with "git checkout"';
   return git
     .listFor(['ls-files', '-z', '--eol'], paths)
     .map(splitLine)

@@ -35,6 +35,7 @@ const optionsSchema = z
     force: z.boolean(),
     allowRemoval: z.boolean(),
     allowBreaking: z.boolean(),
+    allowDeferred: z.boolean().default(false),
     undoOnFailure: z.boolean(),
     undo: changeArgument,
   })
@@ -42,10 +43,11 @@ const optionsSchema = z
     path: ['undoOnFailure'],
     error: 'cannot be set for an undo',
   })
-  .transform(({ filter, from, skipped, wait, allowBreaking, undo, ...options }) => ({
+  .transform(({ filter, from, skipped, wait, allowBreaking, allowDeferred, undo, ...options }) => ({
     scope: { filter, from, skipped: new Set<string>(skipped) },
     options: { ...options, waitMs: wait },
     allowBreaking,
+    allowDeferred,
     undo,
   }));
 

@@ -120,7 +120,10 @@ export function identityService(options: IdentityServiceOptions): ServedService 
         remains: toWireRemains(await findRemains(identity, after, options)),
       };
     }),
-    forgetIdentity: handler(nameSchema, ({ identity }, by) => commands.forget(identity, by).then(() => ({}))),
+    forgetIdentity: handler(nameSchema, async ({ identity }, by) => {
+      await commands.forget(identity, by);
+      return { remains: toWireRemains(await findRemains(identity, undefined, options)) };
+    }),
     allowRebind: handler(rebindSchema, async ({ identity, duration }, by) => ({
       binding: wire(identity, (await commands.allowRebind(identity, duration, by)).after),
     })),

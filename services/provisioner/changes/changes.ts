@@ -21,7 +21,7 @@ import { type ChangeRequest, startChange } from './start-change.js';
 import { type FoundUndo, noUndoMessage, UndoFinder } from './undo.js';
 
 /** A change as a caller describes it. */
-export interface ChangeDraft extends Pick<ChangeRequest, 'options' | 'allowBreaking'> {
+export interface ChangeDraft extends Pick<ChangeRequest, 'options' | 'allowBreaking' | 'allowDeferred'> {
   /** The ID of a candidate. */
   readonly revision: string;
   readonly scope: Omit<ScopeOptions, 'withdrawn' | 'names' | 'namePages'>;
@@ -174,11 +174,13 @@ export class Changes {
 
   async #resolve(
     draft: ChangeDraft,
-  ): Promise<Pick<ChangeRequest, 'candidate' | 'scope' | 'options' | 'allowBreaking' | 'undo'>> {
-    const { scope, options, allowBreaking } = draft;
+  ): Promise<
+    Pick<ChangeRequest, 'candidate' | 'scope' | 'options' | 'allowBreaking' | 'allowDeferred' | 'undo'>
+  > {
+    const { scope, options, allowBreaking, allowDeferred } = draft;
     if (options.undoOnFailure) this.#refuseOlderMembers();
     const candidate = this.#context.publisher.candidate(draft.revision);
-    if (draft.undo === '') return { candidate, scope, options, allowBreaking };
+    if (draft.undo === '') return { candidate, scope, options, allowBreaking, allowDeferred };
     const { change, target, withdrawal } = await this.#undoOf(await this.history(), draft.undo);
     if (target.id !== candidate.id)
       throw new ControlError(

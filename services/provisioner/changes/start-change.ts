@@ -18,6 +18,8 @@ export interface ChangeRequest extends Pick<Change, 'id' | 'by' | 'commit' | 'un
   readonly base: string;
   readonly isUndo: boolean;
   readonly allowBreaking: boolean;
+  /** A node that the revision defers does not count as broken. */
+  readonly allowDeferred?: boolean | undefined;
   readonly scope: ScopeOptions;
   readonly options: ChangeOptions;
 }
@@ -79,7 +81,7 @@ export async function startChange(
 /** Plans again, because nodes can be provisioned during the review. */
 async function refuseBreakage(
   { nodes }: ChangeContext,
-  { candidate: { planner }, options: { allowRemoval } }: ChangeRequest,
+  { candidate: { planner }, options: { allowRemoval }, allowDeferred }: ChangeRequest,
   signal: AbortSignal,
 ): Promise<void> {
   await nodes.beginSnapshot();
@@ -87,7 +89,8 @@ async function refuseBreakage(
   const broken: string[] = [];
   for await (const page of planPages({ planner, scope, force: false, allowRemoval }, signal))
     for (const { identity, brokenBy } of page.nodes)
-      if (brokenBy !== undefined) broken.push(`${identity} (${brokenBy})`);
+      if (brokenBy !== undefined && !(allowDeferred && brokenBy === 'DEFERRED'))
+        broken.push(`${identity} (${brokenBy})`);
   if (broken.length === 0) return;
   const list = broken.slice(0, shownNames).join(', ') + (broken.length > shownNames ? ', …' : '');
   throw new BreakageError(`${count(broken.length, 'configured node')}: ${list}`);

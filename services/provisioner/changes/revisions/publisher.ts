@@ -10,6 +10,7 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { PeerSettings } from '../../cluster/peer-settings.js';
 import { type Bundle, loadBundle } from '../../configuration/profiles/bundle.js';
 import type { ProfileSource } from '../../configuration/profiles/profile-source.js';
+import type { SecretStore } from '../../configuration/profiles/secrets/secret-store.js';
 import type { SecretProblem } from '../../configuration/profiles/secrets/site-secrets.js';
 import type { SiteFeatures } from '../../configuration/profiles/warnings.js';
 import type { EventSink } from '../../model/event.js';
@@ -25,6 +26,7 @@ export interface PublisherOptions extends CandidateSite {
   readonly store: RevisionStore;
   readonly profiles: Pick<ProfileSource, 'current' | 'refresh' | 'withSecrets'>;
   readonly features: SiteFeatures;
+  readonly secrets: Pick<SecretStore, 'read'>;
   readonly secretsDirectory: string | undefined;
   /** Undefined outside a cluster. */
   readonly memberName: string | undefined;
@@ -98,6 +100,7 @@ export class Publisher {
     const where = memberName === undefined ? 'the site' : `member ${memberName}`;
     const rollouts = id === currentId ? { outdated: [], unchecked: [] } : await candidate.affectedRollouts();
     const warnings = [
+      ...(await this.#restoreWarnings(history)),
       ...loaded.warnings,
       ...loaded.problems.map(({ name, message }) => `the secret ${name} is missing on ${where}: ${message}`),
       ...rollouts.unchecked.map(
@@ -186,6 +189,14 @@ export class Publisher {
     if (isStored) return history.publications[0]?.id ?? '';
     await this.cleanUp([], by);
     throw revisionChanged(await store.history());
+  }
+
+  /** The admin who applies may not be the one who restored the site. */
+  async #restoreWarnings(history: History): Promise<string[]> {
+    if (!this.#isRestored(history) || (await this.#options.secrets.read()).values.length === 0) return [];
+    return [
+      'the store was restored, so its secrets can have old values, which nodes then receive; first repeat any later "slipway secret set" or "slipway secret delete"',
+    ];
   }
 
   /** Records that another commit has the files of the current revision. Reviews in progress become outdated. */

@@ -28,7 +28,7 @@ const bindingWith = (claims: object | undefined) => ({
   claims: claims && JSON.stringify(claims),
 });
 
-test("names only the secrets that have the node's own value", async () => {
+test("names the node's own secrets, and the shared ones of its profile", async () => {
   const perNode = (identity: string) => ({
     directory: 'd',
     byIdentity: new Map([[identity, new Secret('x')]]),
@@ -45,15 +45,24 @@ test("names only the secrets that have the node's own value", async () => {
     { name: 'other', node: 'web2' },
     { name: 'shared' },
   ];
+  const profiles = [
+    { settings: { name: 'web', secrets: ['shared', 'db'] } },
+    { settings: { name: 'db', secrets: ['foreign'] } },
+  ];
   const entry = { by: 'eve', at: now, version: '1', value: new Secret('x'), bytes: 1 };
   const stored = new StoredSecrets(
     '1',
     addresses.map((address) => ({ ...address, ...entry })),
   );
-  const site = sources({ profiles: { current: { secrets } }, secrets: { read: async () => stored } });
+  const site = sources({
+    profiles: { current: { secrets, profiles } },
+    secrets: { read: async () => stored },
+    deliveries: { list: async () => [{ profile: 'web' }] },
+  });
   expect(await findRemains(name, undefined, site)).toEqual({
     secrets: ['wg'],
     storedSecrets: ['db', 'unlisted'],
+    sharedSecrets: ['shared'],
     credentials: [],
     token: undefined,
     unchecked: [],

@@ -8,6 +8,7 @@ import type { Identity } from '../../../../shared/model/identity.js';
 import { type CredentialKind, credentialId } from '../../../../shared/model/installation.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import type { ProfileSet } from '../../configuration/profiles/profile-set.js';
+import { hasAction } from '../../configuration/profiles/schema.js';
 import { isPerNode } from '../../configuration/profiles/secret-values.js';
 import type { SecretStore } from '../../configuration/profiles/secrets/secret-store.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
@@ -17,7 +18,7 @@ import type { KeyedStore } from '../../store/keyed-store.js';
 import { spentUses } from './token-uses.js';
 
 export interface RemainsSources {
-  readonly profiles?: { readonly current: Pick<ProfileSet, 'secrets'> } | undefined;
+  readonly profiles?: { readonly current: Pick<ProfileSet, 'secrets' | 'profiles'> } | undefined;
   /** Undefined unless the site publishes its profiles. */
   readonly secrets?: Pick<SecretStore, 'read'> | undefined;
   readonly records: Pick<NodeRecords, 'get'>;
@@ -32,6 +33,7 @@ export interface RemainsSources {
 export interface Remains {
   readonly secrets: string[];
   readonly storedSecrets: string[];
+  readonly sharedSecrets: string[];
   readonly credentials: RemainingCredential[];
   readonly token: RemainingToken | undefined;
   readonly unchecked: string[];
@@ -72,6 +74,7 @@ export async function findRemains(
   return {
     secrets: listedSecretNames(identity, sources).filter((name) => !storedSecrets.includes(name)),
     storedSecrets,
+    sharedSecrets: sharedSecretNames(identity, deliveries, sources),
     credentials: remainingCredentials(identity, deliveries, sources),
     token,
     unchecked,
@@ -91,6 +94,20 @@ function listedSecretNames(identity: Identity, { profiles }: RemainsSources): st
     .filter(([, secret]) => isPerNode(secret) && secret.byIdentity.has(identity))
     .map(([name]) => name)
     .sort();
+}
+
+function sharedSecretNames(
+  identity: Identity,
+  deliveries: readonly Delivery[],
+  { profiles, records }: RemainsSources,
+): string[] {
+  if (profiles === undefined) return [];
+  const { current } = profiles;
+  const received = [records.get(identity)?.profile, ...deliveries.map(({ profile }) => profile)];
+  const listed = current.profiles
+    .filter(({ settings }) => received.includes(settings.name))
+    .flatMap(({ settings }) => (hasAction(settings) ? [] : (settings.secrets ?? [])));
+  return [...new Set(listed)].filter((name) => !isPerNode(current.secrets.get(name))).sort();
 }
 
 /** A machine can have kept a credential that it never reported, so the deliveries count too. */

@@ -72,7 +72,7 @@ const maxOperatorProblems = 10;
 const siteOwnNames = ['operator', 'viewer'];
 const applyBeforeOpening = {
   advice:
-    'Check the bindings, publish the latest profiles with `slipway apply`, then run `slipway identity open`.',
+    'Check the bindings, repeat any lost revocations and changes of secrets, publish the latest profiles with `slipway apply`, then run `slipway identity open`.',
 };
 
 const restoreOrOpen = {

@@ -121,7 +121,9 @@ export class SiteSecrets {
   #valueOf(name: string, file: WatchedSecret | undefined): ListedSecret {
     const stored = this.#stored?.secret(name);
     if (stored !== undefined && file?.exists)
-      return { problem: `${file.path} exists, but the secret is also stored; remove one of the two` };
+      return {
+        problem: `${file.path} exists, but the secret is also stored; remove the file, or run "slipway secret delete ${name}"`,
+      };
     if (stored !== undefined) return stored;
     const value = file?.value ?? withoutDirectory;
     const problem = problemOf(value);

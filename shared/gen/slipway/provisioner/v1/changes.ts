@@ -63,6 +63,8 @@ export interface ChangeOptions {
    * received a withdrawn revision are then updated.
    */
   undo: string;
+  /** Like `allow_breaking`, but only for the nodes that the revision defers. */
+  allowDeferred?: boolean | undefined;
 }
 
 /** The numbers of nodes in a change's scope that it does not update, by reason. */
@@ -286,6 +288,7 @@ function createBaseChangeOptions(): ChangeOptions {
     allowBreaking: false,
     undoOnFailure: false,
     undo: "",
+    allowDeferred: undefined,
   };
 }
 
@@ -326,6 +329,9 @@ export const ChangeOptions: MessageFns<ChangeOptions> = {
     }
     if (message.undo !== undefined && message.undo !== "") {
       writer.uint32(98).string(message.undo);
+    }
+    if (message.allowDeferred !== undefined) {
+      writer.uint32(104).bool(message.allowDeferred);
     }
     return writer;
   },
@@ -439,6 +445,14 @@ export const ChangeOptions: MessageFns<ChangeOptions> = {
             message.undo = reader.string();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.allowDeferred = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -470,6 +484,7 @@ export const ChangeOptions: MessageFns<ChangeOptions> = {
     message.allowBreaking = object.allowBreaking ?? false;
     message.undoOnFailure = object.undoOnFailure ?? false;
     message.undo = object.undo ?? "";
+    message.allowDeferred = object.allowDeferred ?? undefined;
     return message;
   },
 };

@@ -204,6 +204,8 @@ export interface NodeRemains {
   unchecked: string[];
   /** The names of the stored secrets that have a value for this node alone, sorted. */
   storedSecrets: string[];
+  /** The names of the secrets that its profile lists and that all nodes share, sorted. */
+  sharedSecrets: string[];
 }
 
 /** A credential of a retired node. */
@@ -238,6 +240,8 @@ export interface ForgetIdentityRequest {
 
 /** Acknowledges that the name is free. */
 export interface ForgetIdentityResponse {
+  /** It has only the name's own secrets, which its next machine receives. Not set by releases before 0.6.0. */
+  remains: NodeRemains | undefined;
 }
 
 /** The request for AllowRebind. */
@@ -1198,7 +1202,7 @@ export const RetireIdentityResponse: MessageFns<RetireIdentityResponse> = {
 };
 
 function createBaseNodeRemains(): NodeRemains {
-  return { secrets: [], credentials: [], token: undefined, unchecked: [], storedSecrets: [] };
+  return { secrets: [], credentials: [], token: undefined, unchecked: [], storedSecrets: [], sharedSecrets: [] };
 }
 
 export const NodeRemains: MessageFns<NodeRemains> = {
@@ -1217,6 +1221,9 @@ export const NodeRemains: MessageFns<NodeRemains> = {
     }
     for (const v of message.storedSecrets ?? []) {
       writer.uint32(42).string(v!);
+    }
+    for (const v of message.sharedSecrets ?? []) {
+      writer.uint32(50).string(v!);
     }
     return writer;
   },
@@ -1274,6 +1281,14 @@ export const NodeRemains: MessageFns<NodeRemains> = {
             message.storedSecrets.push(reader.string());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.sharedSecrets.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1298,6 +1313,7 @@ export const NodeRemains: MessageFns<NodeRemains> = {
       : undefined;
     message.unchecked = object.unchecked?.map((e) => e) || [];
     message.storedSecrets = object.storedSecrets?.map((e) => e) || [];
+    message.sharedSecrets = object.sharedSecrets?.map((e) => e) || [];
     return message;
   },
 };
@@ -1528,11 +1544,14 @@ export const ForgetIdentityRequest: MessageFns<ForgetIdentityRequest> = {
 };
 
 function createBaseForgetIdentityResponse(): ForgetIdentityResponse {
-  return {};
+  return { remains: undefined };
 }
 
 export const ForgetIdentityResponse: MessageFns<ForgetIdentityResponse> = {
-  encode(_: ForgetIdentityResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ForgetIdentityResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.remains !== undefined) {
+      NodeRemains.encode(message.remains, writer.uint32(10).fork()).join();
+    }
     return writer;
   },
 
@@ -1549,6 +1568,14 @@ export const ForgetIdentityResponse: MessageFns<ForgetIdentityResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.remains = NodeRemains.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1564,8 +1591,11 @@ export const ForgetIdentityResponse: MessageFns<ForgetIdentityResponse> = {
   create(base?: DeepPartial<ForgetIdentityResponse>): ForgetIdentityResponse {
     return ForgetIdentityResponse.fromPartial(base ?? {});
   },
-  fromPartial(_: DeepPartial<ForgetIdentityResponse>): ForgetIdentityResponse {
+  fromPartial(object: DeepPartial<ForgetIdentityResponse>): ForgetIdentityResponse {
     const message = createBaseForgetIdentityResponse();
+    message.remains = (object.remains !== undefined && object.remains !== null)
+      ? NodeRemains.fromPartial(object.remains)
+      : undefined;
     return message;
   },
 };

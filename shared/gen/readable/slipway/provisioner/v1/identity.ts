@@ -186,6 +186,8 @@ export interface NodeRemains {
   unchecked: string[];
   /** The names of the stored secrets that have a value for this node alone, sorted. */
   storedSecrets: string[];
+  /** The names of the secrets that its profile lists and that all nodes share, sorted. */
+  sharedSecrets: string[];
 }
 
 /** A credential of a retired node. */
@@ -220,6 +222,8 @@ export interface ForgetIdentityRequest {
 
 /** Acknowledges that the name is free. */
 export interface ForgetIdentityResponse {
+  /** It has only the name's own secrets, which its next machine receives. Not set by releases before 0.6.0. */
+  remains?: NodeRemains | undefined;
 }
 
 /** The request for AllowRebind. */
