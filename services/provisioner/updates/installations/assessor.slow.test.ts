@@ -129,7 +129,14 @@ async function apply(step: Change, files: Files, site: Site) {
 
 async function planOf(site: Site, reuseAssessments: boolean) {
   const { nodes } = await site.page({ reuseAssessments });
-  return nodes.map(({ fingerprint, ...plan }) => ({ added: [], changed: [], removed: [], ...plan }));
+  // A reused assessment gives neither the fingerprint nor the secrets.
+  return nodes.map(({ fingerprint, secrets, ...plan }) => ({
+    added: [],
+    changed: [],
+    removed: [],
+    ...plan,
+    ...(plan.result !== 'UNCHANGED' && { secrets }),
+  }));
 }
 
 test('the stored assessments, and a plan that reuses them, equal those of a full pass', {

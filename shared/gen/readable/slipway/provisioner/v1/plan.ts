@@ -196,7 +196,7 @@ export interface PlanNodesRequest {
     | undefined;
   /**
    * Skips the evaluation of each current node whose inputs have not changed since the provisioner last compared it. Such
-   * a node is UNCHANGED, and has no fingerprint. It has no effect with `force`.
+   * a node is UNCHANGED, and has no fingerprint and no secrets. It has no effect with `force`.
    */
   reuseAssessments?: boolean | undefined;
 }
