@@ -125,7 +125,7 @@ export function nameScenarios(scene: Scene): void {
     await Promise.all([late.stop(), old.end()]);
 
     expect(await site.run('identity', 'retire', '--token', jwt_file, '--yes')).toMatch(
-      /^Retired once\. [^.]*\. $/,
+      /^Retired once\. Its server token is valid until \S+Z\. Slipway cannot revoke credentials\. [^.]*\. $/,
     );
     await site.refused('once', 'NODE_RETIRED', first.key);
     await first.stop();
