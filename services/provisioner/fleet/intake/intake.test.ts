@@ -129,6 +129,24 @@ describe('a node reported by another discovery service', () => {
     expect(harness.sink.of('NODE_CONFLICT')).toHaveLength(1);
   });
 
+  it.each([
+    ['its discovery service', elsewhere],
+    ['its restarted discovery service', { ...elsewhere, epoch: 'e2' }],
+  ])('is ignored if %s admitted a later boot during the liveness check', async (_name, source) => {
+    const harness = new FleetHarness();
+    for (const name of ['a', 'b']) harness.intake.handle(sighted(name));
+    harness.intake.handle(sighted('b', 2, elsewhere));
+    harness.intake.handle(gone('b'));
+    const later = sighted('b', 3, source);
+    harness.stillThere.push(later.node);
+    harness.intake.handle(later);
+    await settle();
+    await harness.clock.advance(10_000);
+    await harness.end(provisioned);
+    expect(harness.runs.last.task.node).toEqual(later.node);
+    expect(harness.sink.of('NODE_CONFLICT')).toEqual([]);
+  });
+
   it('is admitted if the incumbent was released in the meantime', async () => {
     const harness = new FleetHarness();
     for (const name of ['a', 'b']) harness.intake.handle(sighted(name));

@@ -102,11 +102,18 @@ export class Intake {
     const { address: newcomerAddress, bootId: newcomerBootId } = event.node;
     const onResult = (isAlive: boolean) => {
       if (isAlive) this.#publishConflict({ type: 'CONFLICT', node, newcomerAddress, newcomerBootId });
-      else this.#apply(event, false, node.bootId);
+      else this.#apply(event, this.#isOvertaken(event, node.bootId), node.bootId);
     };
     // Nodes that call home share addresses, and a node that announced its stop has not stalled.
     const isReboot = newcomerAddress === node.address && !isCallHome(node.address);
     this.#incumbents.check(node, onResult, !isReboot && left === undefined);
+  }
+
+  /** Returns true if the event's own discovery service gave the host a third boot while the incumbent was checked. */
+  #isOvertaken({ node }: HostEvent, deadBoot: BootId): boolean {
+    const current = this.#options.fleet.hostReader.get(node.identity)?.node;
+    if (current?.discovery !== node.discovery) return false;
+    return current.bootId !== deadBoot && current.bootId !== node.bootId;
   }
 
   #publishConflict({ node: { identity, address, bootId }, newcomerAddress, newcomerBootId }: Conflict): void {
