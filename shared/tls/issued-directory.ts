@@ -1,4 +1,4 @@
-// Names the place where a site keeps its operators' public certificates. The commands write it, and the provisioner reads it.
+// Names the directory of the operators' public certificates. The commands write to it, and the provisioner reads it.
 
 /** The directory in certs/ with the public certificates of colleagues, and those whose key was replaced. */
 export const issuedDirectory = 'operators';

@@ -1,10 +1,10 @@
-// Finds how two commits are related, as far as a clone can tell.
+// Determines the order of two commits from the history of a clone.
 
 import type { Git } from './run.js';
 
 /**
  * The order of a clone's commit relative to another one. UNKNOWN means that a complete clone lacks the other commit, and
- * SHALLOW that the clone lacks the history to tell.
+ * SHALLOW that the clone has too little history to determine the order.
  */
 export type Ancestry = 'SAME' | 'NEWER' | 'OLDER' | 'DIVERGED' | 'UNKNOWN' | 'SHALLOW';
 

@@ -145,7 +145,7 @@ const table = {
     health: 'FAILING',
     title: 'waiting for a secret',
     meaning:
-      "The node's templates use a secret whose file is missing or unusable. In a cluster, only the file on the member that owns the node counts. Ends when the file is usable",
+      "The node's templates use a secret that has no usable value in the store or in a file. In a cluster, only the member that owns the node counts. Ends when the secret is usable",
     advice: causes.SECRET_MISSING.remedy,
     groupAdvice: listReasons,
     isPlanResult: true,

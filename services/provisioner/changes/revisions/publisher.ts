@@ -191,7 +191,7 @@ export class Publisher {
     throw revisionChanged(await store.history());
   }
 
-  /** The admin who applies may not be the one who restored the site. */
+  /** Warns that restored secrets can be old, because another admin may have run the restore. */
   async #restoreWarnings(history: History): Promise<string[]> {
     if (!this.#isRestored(history) || (await this.#options.secrets.read()).values.length === 0) return [];
     return [

@@ -29,7 +29,7 @@ export interface LoadedProfiles {
 export interface LoadOptions {
   /** READ is the default. MASK reads no secret, and neither does READ_IF_PRESENT if secrets_dir has no files. */
   readonly secrets?: 'READ' | 'READ_IF_PRESENT' | 'MASK';
-  /** True if the profiles are for a site that publishes, where a secret without a file may be in the store. */
+  /** True if the profiles are for a site that publishes. A secret without a file may then be in the store. */
   readonly mayBeStored?: boolean;
   /** True if the messages go to a log or to viewers, so that they must not quote an unknown word. */
   readonly isLogged?: boolean;

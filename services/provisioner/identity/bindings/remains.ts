@@ -1,4 +1,4 @@
-// Finds what outlasts a node's retirement: its own secrets, its credentials and the token that enrolled it.
+// Finds the secrets, credentials and enrolment token that remain usable after a node is retired.
 
 import { z } from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';

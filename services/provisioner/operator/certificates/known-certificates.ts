@@ -119,7 +119,7 @@ export class KnownCertificates {
     return isLater && this.#options.clock.now() - lastUsedAt >= useWriteIntervalMs;
   }
 
-  /** Every member drops the same certificates, so that none writes back what another has deleted. */
+  /** Evicts long-expired and excess certificates in a fixed order, so that no member restores an entry that another deleted. */
   #prune(): void {
     const keepFrom = this.#options.clock.now() - listedAfterExpiryMs;
     const latestFirst = [...this.#all].sort(

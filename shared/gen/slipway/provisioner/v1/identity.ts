@@ -186,7 +186,7 @@ export interface RetireIdentityResponse {
   binding:
     | Binding
     | undefined;
-  /** What the retirement has not withdrawn. Not set by releases before 0.6.0. */
+  /** The secrets and credentials that remain usable. Not set by releases before 0.6.0. */
   remains: NodeRemains | undefined;
 }
 
