@@ -22,7 +22,7 @@ import { allPages, Page, quoted } from './manual-support.js';
 import { Site } from './provisioner-support.js';
 
 const configuration = new Page('docs/reference/configuration.md');
-const outcomes = new Page('docs/reference/outcomes-and-errors.md');
+const outcomes = new Page('docs/reference/findings.md');
 
 const tls = { mode: 'insecure' };
 const services = [
@@ -68,7 +68,7 @@ describe.each(services)('the settings table of $name', ({ schema, given, rows })
 
 test('the mock node reference lists exactly the existing flags', () => {
   const names = (text: string) => new Set(text.match(/--[a-z-]+/g));
-  const documented = new Page('docs/development/mock-node.md').namesUnder('Flags');
+  const documented = new Page('development/mock-node.md').namesUnder('Flags');
   expect(names(documented.join('\n'))).toEqual(names(usage));
 });
 
@@ -105,7 +105,7 @@ describe('the outcomes and errors reference', () => {
   });
 });
 
-test.each(generatedPages())('the generated tables in $path are up to date', ({ current, expected }) => {
+test.each(await generatedPages())('the generated tables in $path are up to date', ({ current, expected }) => {
   expect(current, 'run "npm run docs"').toBe(expected);
 });
 
