@@ -1,4 +1,4 @@
-// Sets up a site and nodes with the previous release and its tutorial, and upgrades them by docs/guides/upgrade.md.
+// Sets up a site and nodes with the previous release and its tutorial, and upgrades them by docs/guides/operate.md.
 // It tests HEAD, and needs the repository's history. The tests run in order.
 
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { cloneAt, releaseFolder } from '../support/release-folder.js';
 import { run } from '../support/user-shell.js';
 import { blocksOf, useMachines } from './machines.js';
 
-const guide = blocksOf(projectRoot(), 'docs/guides/upgrade.md');
+const guide = blocksOf(projectRoot(), 'docs/guides/operate.md');
 const version = productVersion();
 const profilesFile = '/etc/slipway/profiles.yaml';
 const releaseUrl = 'http://site.slipway.test:8000';

@@ -242,7 +242,7 @@ const table = {
     health: 'OUTDATED',
     title: 'missed an update',
     meaning:
-      'An update could not reach the node. Ends when the node is updated or provisioned, when you revert the change, or when the name is retired or forgotten. `slipway why NAME` shows whether the rollout will still [deliver the update](../guides/keep-nodes-current.md#absent-nodes)',
+      'An update could not reach the node. Ends when the node is updated or provisioned, when you revert the change, or when the name is retired or forgotten. `slipway why NAME` shows whether the rollout will still [deliver the update](updates.md#rollouts)',
     advice: updates.retry,
     startsWithRemedy: true,
     follows: ['NOT_CHECKING_IN'],
@@ -253,7 +253,7 @@ const table = {
     health: 'WAITING',
     title: 'waiting for the JWT issuer',
     meaning:
-      "A new machine's `join_command` fails, or the provisioner cannot load the keys of its [join rule](../guides/enrol-cloud-machines.md). Ends when its JWT is checked",
+      "A new machine's `join_command` fails, or the provisioner cannot load the keys of its [join rule](../guides/control-who-joins.md#cloud-machines). Ends when its JWT is checked",
     advice: causes.ISSUER_UNAVAILABLE.remedy,
     inAnyState: true,
     detect: provisioning.issuerUnavailable,
