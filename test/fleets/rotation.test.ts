@@ -1,5 +1,5 @@
 // Rotates a site's keys, secrets, certificates and CA while nodes are being provisioned, following
-// docs/guides/rotate-credentials.md.
+// docs/guides/manage-credentials.md.
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';

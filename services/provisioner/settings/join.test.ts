@@ -92,7 +92,7 @@ test.each([
   "the guide's rule for %s derives the host name from that cloud's claims",
   async (heading, claims, name) => {
     const guide = readFileSync(
-      new URL('../../../docs/guides/enrol-cloud-machines.md', import.meta.url),
+      new URL('../../../docs/guides/control-who-joins.md', import.meta.url),
       'utf8',
     );
     const yaml = new RegExp(`## ${heading}\n.*?# provisioner.yaml([^\`]*)`, 's').exec(guide)?.[1];

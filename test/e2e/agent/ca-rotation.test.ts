@@ -1,4 +1,4 @@
-// Follows "Your own CA" in docs/guides/rotate-credentials.md with real agents.
+// Follows "Your own CA" in docs/guides/manage-credentials.md with real agents.
 
 import { appendFileSync, copyFileSync, cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
