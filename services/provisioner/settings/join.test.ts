@@ -91,10 +91,7 @@ test.each([
 ])(
   "the guide's rule for %s derives the host name from that cloud's claims",
   async (heading, claims, name) => {
-    const guide = readFileSync(
-      new URL('../../../docs/guides/control-who-joins.md', import.meta.url),
-      'utf8',
-    );
+    const guide = readFileSync(new URL('../../../docs/guides/control-who-joins.md', import.meta.url), 'utf8');
     const yaml = new RegExp(`## ${heading}\n.*?# provisioner.yaml([^\`]*)`, 's').exec(guide)?.[1];
     const rules = await load(parse(String(yaml)).join);
     expect(rules?.accepts(identity(name), { rule: 'web', claimsJson: JSON.stringify(claims) })).toBe(true);
