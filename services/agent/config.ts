@@ -53,12 +53,13 @@ const proxy = secret().transform((url, context) => {
 const hook = text('a shell command (put true and false in quotes)').meta({ format: 'shell' }).optional();
 
 const service = z.object({
-  /** The directories that hold the service's files. A configuration may write to them. */
-  paths: oneOrList(allowedDirectory),
-  activate: hook,
-  check: hook,
-  rollback: hook,
-  deactivate: hook,
+  paths: oneOrList(allowedDirectory).describe(
+    "The directories that hold the service's files. A configuration may write to them.",
+  ),
+  activate: hook.describe("The service's equivalent of `hooks.activate`."),
+  check: hook.describe("The service's equivalent of `hooks.check`."),
+  rollback: hook.describe("The service's equivalent of `hooks.rollback`."),
+  deactivate: hook.describe("The service's equivalent of `hooks.deactivate`."),
 });
 
 const services = z
@@ -72,62 +73,133 @@ const services = z
 
 export const agentSchema = z
   .object({
-    /** Discovery's listeners for nodes, tried in turn. */
-    discovery: hostPorts(defaultPorts.reports),
-    /** The provisioning token. */
-    jwt_file: path().default('/etc/slipway/provisioning.jwt'),
-    /** The site's CA certificates. Required if the token does not pin the CA. */
-    ca: path().optional(),
-    /** Patterns for the certificate names that identify a provisioner. */
-    provisioner_names: rolePatterns('provisioner'),
-    /** The node's name. Default: the machine's FQDN. */
-    identity: identityField.optional(),
-    listen: listenAddress().default(defaultListen),
-    /** Hold a stream to discovery instead of listening, so that the node needs only outbound connections. */
-    call_home: flag().default(false),
-    /** Keep the stream after the node is configured, so that operator commands can reach it. */
-    call_home_keep_open: flag().default(false),
-    /** The HTTP CONNECT proxy through which the node calls home. */
-    proxy: proxy.optional(),
-    /** The host that the provisioner should dial, if discovery has trust_advertised_host set. */
-    advertise_host: text('a host name or an IP address', /^[\w.:-]{1,253}$/).optional(),
-    labels: labelsField.default({}),
-    /** Receives server.conf, keys, certificates and policies. */
-    config_dir: path().default('/etc/slipway/node'),
-    /** Holds the agent's own state, staged files and backups. */
-    state_dir: path().default('/var/lib/slipway-agent'),
-    /** How tpm2-tools reaches the TPM. */
-    tpm_tcti: text('a TCTI, such as device:/dev/tpmrm0').default('device:/dev/tpmrm0'),
-    /** Prints a JWT for the audience in SLIPWAY_JOIN_AUDIENCE, if a join rule of the site covers the node's name. */
-    join_command: hook,
-    /** Holds JSON and YAML files that are merged into the facts. */
-    facts_dir: path().optional(),
-    /** Directories that a configuration may write to, besides config_dir. */
-    allowed_paths: listOf(allowedDirectory).default([]),
+    discovery: hostPorts(defaultPorts.reports).describe(
+      "One or more addresses of discovery's node listener (port 7410), tried in turn. The agent stays " +
+        'with the one that answers.',
+    ),
+    jwt_file: path()
+      .default('/etc/slipway/provisioning.jwt')
+      .describe('The provisioning token. The agent does not start without it, unless the node is enrolled.'),
+    ca: path()
+      .optional()
+      .describe(
+        "The site's CA certificates. Required if the token does not pin the CA, and used instead of the " +
+          'pin if set.',
+      ),
+    provisioner_names: rolePatterns('provisioner').describe(
+      'Patterns for the certificate names that identify a provisioner, as in `tls.roles.provisioner`.',
+    ),
+    identity: identityField.optional().meta({
+      description: "The node's name.",
+      defaultText: "the machine's FQDN",
+    }),
+    listen: listenAddress()
+      .default(defaultListen)
+      .describe(
+        'The address that the provisioner calls. The default accepts IPv4 and IPv6, or IPv4 alone if ' +
+          'the machine has no IPv6.',
+      ),
+    call_home: flag()
+      .default(false)
+      .describe(
+        'Hold a stream to discovery instead of listening, so that the node needs only outbound ' +
+          'connections. `listen` and `advertise_host` are then ignored.',
+      ),
+    call_home_keep_open: flag()
+      .default(false)
+      .describe(
+        'With `call_home`, keep the stream after the node is configured, so that operator commands can ' +
+          'reach it.',
+      ),
+    proxy: proxy
+      .optional()
+      .describe(
+        'With `call_home`, an HTTP proxy: `http://[USER:PASSWORD@]HOST:PORT`. It must allow CONNECT to ' +
+          'discovery. All downloads use it too. To download from an http URL, the agent needs CONNECT ' +
+          'only if the proxy does not forward plain HTTP requests. Proxy environment variables are ' +
+          'ignored.',
+      ),
+    advertise_host: text('a host name or an IP address', /^[\w.:-]{1,253}$/)
+      .optional()
+      .describe(
+        "The host that the provisioner dials instead of the report's source address. Needs " +
+          '`trust_advertised_host` in discovery.',
+      ),
+    labels: labelsField
+      .default({})
+      .describe(
+        'Up to 16 text values, with names of up to 63 characters and values of up to 255. They are sent ' +
+          'to discovery and included in the facts.',
+      ),
+    config_dir: path()
+      .default('/etc/slipway/node')
+      .describe(
+        'Receives the standard files, such as `server.conf`, keys and certificates, and helper files ' +
+          'with relative paths.',
+      ),
+    state_dir: path()
+      .default('/var/lib/slipway-agent')
+      .describe(
+        "Holds the agent's state, its node key (`node-key.json`), staged files, backups, originals and " +
+          'hook output. It must not be writable by all users.',
+      ),
+    tpm_tcti: text('a TCTI, such as device:/dev/tpmrm0')
+      .default('device:/dev/tpmrm0')
+      .describe('How `tpm2-tools` reaches the TPM. The variable `TPM2TOOLS_TCTI` is not used.'),
+    join_command: hook.describe(
+      'A shell command that prints a JWT for the audience in `SLIPWAY_JOIN_AUDIENCE`. It runs only ' +
+        'while the node enrols under a join rule.',
+    ),
+    facts_dir: path().optional().describe('A directory of JSON and YAML files to merge into the facts.'),
+    allowed_paths: listOf(allowedDirectory)
+      .default([])
+      .describe(
+        'The directories in which `files` and `ssldir` may be written, besides `config_dir`. Keep the ' +
+          "agent's own settings, `jwt_file` and `ca` outside them, because those decide which CA the node " +
+          'trusts. The agent warns if `jwt_file` or `ca` is inside.',
+      ),
     hooks: z
       .object({
-        /** Runs once after the files are installed. */
-        activate: hook,
-        /** Retried after activate until it exits with 0. */
-        check: hook,
-        /** Runs once after a failed activation, when the previous files are back. Default: activate, if it has succeeded before. */
-        rollback: hook,
-        /** Stops the workload if the disk boots under another name. Default: rollback, or else activate. */
-        deactivate: hook,
-        /** Installs a release. */
-        upgrade: hook,
-        /** The time limit for each hook. For check it covers all attempts together. */
-        timeout: duration({ min: '100ms', max: '1d' }).prefault('90s'),
+        activate: hook.describe('Runs once after the files are installed.'),
+        check: hook.describe('Runs after `hooks.activate`, and again every second until it exits with 0.'),
+        rollback: hook.describe(
+          'Runs once after a failed hook, when the previous files are back. If unset, ' +
+            '`hooks.activate` runs instead, provided that an activation has succeeded before.',
+        ),
+        deactivate: hook.describe(
+          "Runs once if the disk boots under another name, to stop what uses the former node's " +
+            'credentials. If it is unset and a credential was removed, `hooks.rollback` runs instead, ' +
+            'or else `hooks.activate`.',
+        ),
+        upgrade: hook.describe('Installs a release. Without it, the node reports that it is not upgradable.'),
+        timeout: duration({ min: '100ms', max: '1d' })
+          .prefault('90s')
+          .describe(
+            "The time limit for each hook, including a service's. For a check, it covers all attempts.",
+          ),
       })
       .prefault({}),
-    /** Accept services, discovery's addresses and upgrades from the site, which gives the site root on this node. */
-    managed: flag().default(false),
-    /** Hooks that run only if a file below their paths has changed, in this order. */
-    services: services.default({}),
-    /** How long the start waits for cloud-init to finish. 0s turns the wait off. */
-    cloud_init_timeout: duration({ min: '0s', max: '1d' }).prefault('15m'),
-    /** Exit with code 75 after an upgrade, so that the service manager starts the new program. */
-    exit_after_upgrade: flag().default(false),
+    managed: flag()
+      .default(false)
+      .describe(
+        "Accept services, discovery's addresses and upgrades from the site, which gives the site root " +
+          'on this node.',
+      ),
+    services: services
+      .default({})
+      .describe(
+        "Up to 64 services by name. A service's hooks run only if a file below its paths has changed. " +
+          'Services run in the order of this map.',
+      ),
+    cloud_init_timeout: duration({ min: '0s', max: '1d' })
+      .prefault('15m')
+      .describe('How long the start waits for cloud-init to finish, under systemd. `0s` turns the wait off.'),
+    exit_after_upgrade: flag()
+      .default(false)
+      .describe(
+        'Exit with 75 after an upgrade instead of restarting within the process, so that the service ' +
+          'manager starts the new program. The systemd unit sets it.',
+      ),
     ...logFields(),
   })
   .check(

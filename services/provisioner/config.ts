@@ -4,7 +4,13 @@ import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { z } from 'zod';
-import { commonFields, insecureWarnings } from '../../shared/config/common.js';
+import {
+  commonFields,
+  insecureWarnings,
+  jwtVerifyCertField,
+  nodeNetworksField,
+  revokedTokensField,
+} from '../../shared/config/common.js';
 import { formatDuration } from '../../shared/config/durations.js';
 import {
   duration,
@@ -12,12 +18,10 @@ import {
   flag,
   hostPorts,
   listOf,
-  network,
   oneOrList,
   path,
   secret,
   text,
-  verificationKey,
   wholeNumber,
 } from '../../shared/config/fields.js';
 import { type ConfigSource, chooseFile, type Loaded, loadConfig } from '../../shared/config/load.js';
@@ -28,7 +32,7 @@ import { defaultPorts } from '../../shared/net/typed-address.js';
 import type { Secret } from '../../shared/trust/secret.js';
 import { CommandError, parseHelperCommand } from './configuration/helper/command.js';
 import { allowedNameProblem } from './credentials/csr/csr.js';
-import { DenyListError, parseDenyList } from './credentials/csr/deny-list.js';
+import { DenyListError, defaultDenyPatterns, parseDenyList } from './credentials/csr/deny-list.js';
 import { readTokenFile, TokenFileError } from './credentials/tokens/token-file.js';
 import type { AttestationSettings } from './identity/attestation/tpm-list.js';
 import type { NodeKeysMode } from './model/binding.js';
@@ -48,52 +52,97 @@ import { checkSecretsDirectory, publishingWarnings } from './settings/publishing
 import { webhooksField, webhookWarnings } from './settings/webhooks.js';
 import { readDigestKeyFile } from './updates/deliveries/digest-key.js';
 
+const common = commonFields({ listen: '0.0.0.0:7420', monitorPort: 7421 });
+
 const fields = {
-  ...commonFields({ listen: '0.0.0.0:7420', monitorPort: 7421 }),
-  /** The discovery services to watch, each as host:port. */
-  discovery: hostPorts(defaultPorts.discovery),
-  /** Components whose nodes are provisioned. */
-  lifecycle_component: oneOrList(text('a component')).default(['provision_mode_server']),
-  /** The interval at which live nodes are sighted. Discovery's interval applies if it is longer. */
-  interval: duration({ min: '1s' }).prefault('1m'),
-  /** The maximum number of concurrent runs. */
-  workers: wholeNumber(1).default(64),
-  /** The maximum number of queued hosts. */
-  queue_limit: wholeNumber(1).default(50_000),
-  /** How long a host is held after it was provisioned or shut down. */
-  hold: duration().prefault('60s'),
-  /** The maximum backoff after failures. */
-  backoff_max: duration({ min: '1s' }).prefault('30m'),
-  /** How long a node may take to confirm its configuration; default: twice the interval, at least 60s, and longer than restart_splay. */
-  confirm_timeout: duration({ min: '1s' }).optional(),
-  /** How long a node has to connect to discovery after an update's hooks, before it rolls back; 0s turns this off. */
+  ...common,
+  listen: common.listen.describe('The listener for operators and subscribers.'),
+  discovery: hostPorts(defaultPorts.discovery).describe(
+    'The `listen` address of a discovery service, or a list of them.',
+  ),
+  lifecycle_component: oneOrList(text('a component'))
+    .default(['provision_mode_server'])
+    .describe('The component, or list of components, whose nodes are provisioned.'),
+  interval: duration({ min: '1s' })
+    .prefault('1m')
+    .describe(
+      'The expected sighting interval. If a discovery service has a longer `interval`, the provisioner ' +
+        'uses the longer one.',
+    ),
+  workers: wholeNumber(1).default(64).describe('The limit on concurrent runs.'),
+  queue_limit: wholeNumber(1)
+    .default(50_000)
+    .describe('The limit on queued hosts. Excess hosts are dropped, and admitted at a later sighting.'),
+  hold: duration()
+    .prefault('60s')
+    .describe(
+      'The cooldown after a node is provisioned or shut down, which keeps late sightings from starting ' +
+        'another run.',
+    ),
+  backoff_max: duration({ min: '1s' }).prefault('30m').describe('The longest backoff after failures.'),
+  confirm_timeout: duration({ min: '1s' })
+    .optional()
+    .meta({
+      description:
+        'How long a node has to confirm its configuration after the run. With a long `restart_splay`, the ' +
+        'default is extended so that the node still has at least half of the usual time after that delay.',
+      defaultText: 'twice the interval, at least `60s`',
+    }),
   reconnect_timeout: duration({ max: '1h' })
     .refine((ms) => ms === 0 || ms >= 1_000, 'expected 0s, or at least 1s')
-    .prefault('0s'),
-  /** How long a run may take. */
-  run_timeout: duration().prefault('10m'),
-  /** The timeout for each attempt of a node RPC, except Identify and UpdateRelease. */
-  rpc_timeout: duration({ min: '10ms' }).prefault('10s'),
-  identify_timeout: duration({ min: '10ms' }).prefault('2s'),
-  /** The timeout for each attempt of UpdateRelease. */
-  upgrade_timeout: duration({ min: '1s' }).prefault('2m'),
-  /** The maximum random delay before a node restarts. */
-  restart_splay: duration({ max: '1h' }).prefault('1s'),
-  /** The maximum inventory size in bytes. */
-  max_inventory: wholeNumber(1024).default(4_194_304),
-  /** The networks in which nodes may be dialled. Empty allows everything except loopback. */
-  node_networks: listOf(network()).default([]),
-  /** The file of profiles, which are tried before the helper. Reloaded when it changes. */
-  profiles: path().optional(),
-  /** The profiles are the revision that `slipway apply` has published, instead of files. */
-  publish: flag().default(false),
-  /** `slipway apply --yes` needs --allow-older, unless its checkout contains the commit of the current revision. */
-  require_newer_commit: flag().default(false),
-  /** The directory with the secrets of published profiles. */
-  secrets_dir: path().optional(),
-  /** The addresses at which nodes reach discovery, for the user data that an admin creates with a context. */
-  node_discovery: hostPorts(defaultPorts.reports).optional(),
-  /** The helper program and its arguments. */
+    .prefault('0s')
+    .describe(
+      "How long a node has to connect to discovery after an update's hooks, before it rolls back. `0s` " +
+        'turns the check off, and any other value must be at least `1s`. `slipway init` writes `2m`.',
+    ),
+  run_timeout: duration()
+    .prefault('10m')
+    .describe(
+      'The time limit for a run, at least 3 × `upgrade_timeout` + `2m`. It excludes waits for a helper ' +
+        'slot or signing credentials, and does not interrupt a run that has started to configure its ' +
+        'node.',
+    ),
+  rpc_timeout: duration({ min: '10ms' })
+    .prefault('10s')
+    .describe('The timeout for each attempt of a node call, except Identify and UpdateRelease.'),
+  identify_timeout: duration({ min: '10ms' })
+    .prefault('2s')
+    .describe(
+      "The timeout for Identify, a run's first call, including the connection. Stalls of the " +
+        'provisioner do not count.',
+    ),
+  upgrade_timeout: duration({ min: '1s' })
+    .prefault('2m')
+    .describe('The timeout for each of the three UpdateRelease attempts.'),
+  restart_splay: duration({ max: '1h' })
+    .prefault('1s')
+    .describe('The longest random delay before a node restarts.'),
+  max_inventory: wholeNumber(1024).default(4_194_304).describe('The largest accepted inventory, in bytes.'),
+  node_networks: nodeNetworksField,
+  profiles: path().optional().describe('The file of profiles, which are tried before the helper.'),
+  publish: flag()
+    .default(false)
+    .describe(
+      'Take the profiles from the revision that `slipway apply` has published, and ignore `profiles`. ' +
+        'Needs TLS.',
+    ),
+  require_newer_commit: flag()
+    .default(false)
+    .describe(
+      '`slipway apply --yes` also needs `--allow-older`, unless its checkout contains the commit of the ' +
+        'current revision.',
+    ),
+  secrets_dir: path()
+    .optional()
+    .describe(
+      "The directory with the secrets of published profiles. It must not contain the provisioner's own " +
+        'settings, keys or data.',
+    ),
+  node_discovery: hostPorts(defaultPorts.reports)
+    .optional()
+    .describe(
+      'The addresses at which nodes reach discovery, for the user data that an admin creates with a context.',
+    ),
   helper: text('a command')
     .transform((command, context) => {
       try {
@@ -104,105 +153,212 @@ const fields = {
         return z.NEVER;
       }
     })
-    .optional(),
-  /** `exec` starts a process per node. `persistent` keeps helper_concurrency processes that answer line by line. */
-  helper_mode: enumOf(['exec', 'persistent']).default('exec'),
-  helper_timeout: duration({ min: '10ms' }).prefault('10s'),
-  /** The maximum number of concurrent helpers; default: twice the number of cores. */
-  helper_concurrency: wholeNumber(1).default(2 * availableParallelism()),
-  /** The number of consecutive helper failures, across all nodes, that opens the circuit breaker. */
-  helper_breaker: wholeNumber(1, 1_000_000).default(20),
-  /** The helper has no side effects if its input has `dry_run`, so plans may call it. */
-  helper_dry_run: flag().default(false),
-  /** How long after the start of a rollout an absent node still receives its update; 0s turns this off. */
-  update_catch_up: duration({ max: '365d' }).prefault('0s'),
-  /** Agents keep the original of each file that they replace, and restore it when a configuration drops the file. */
-  keep_originals: flag().default(false),
-  /** The file with the key of the stored secrets, and of the digests of delivered files. The digests default to a key in the store. */
-  digest_key_file: path().optional(),
-  /** The provisioning secret. During rotation, a list with the newest first. */
-  token: oneOrList(secret()).optional(),
-  /** A file of provisioning secrets, one per line. */
-  token_file: path().optional(),
-  /** The key that verifies provisioning tokens: a file, or an ed25519 public key in hex. */
-  jwt_verify_cert: verificationKey().optional(),
-  /** The file that lists revoked provisioning tokens. Reloaded when it changes. */
-  revoked_tokens: path().optional(),
-  /** The file of CA statements to send to enrolled nodes. Reloaded when it changes. */
-  ca_statements: path().optional(),
-  /** Further PEM certificates and JWTs whose coming expiry is reported. Missing files are ignored. */
-  expiry_files: listOf(path()).max(100, 'expected at most 100 files').default([]),
-  /** Whether each name is bound to its node's key. YAML 1.1 tools write `off` as false. */
-  node_keys: z.preprocess((value) => (value === false ? 'off' : value), enumOf(nodeKeysModes)).default('off'),
-  /** `closed`: an empty store enrols no machine until `slipway identity open`, because it may replace a lost one. */
-  empty_store: enumOf(['open', 'closed']).default('open'),
-  /** How soon a backup must follow a new binding or revision, or it is a problem; 0s turns this off. */
-  backup_within: duration({ max: '365d' }).prefault('0s'),
+    .optional()
+    .describe(
+      'The command and its arguments. Required unless `profiles` or `publish` is set. A relative path ' +
+        'starts at the working directory, not at the configuration file. Quote a path with spaces twice: ' +
+        '`\'"/opt/my site/helper"\'`.',
+    ),
+  helper_mode: enumOf(['exec', 'persistent'])
+    .default('exec')
+    .describe(
+      '`exec` starts a process for each node. `persistent` reuses processes, with one request and one ' +
+        'reply per line.',
+    ),
+  helper_timeout: duration({ min: '10ms' }).prefault('10s').describe('The time limit for one reply.'),
+  helper_concurrency: wholeNumber(1)
+    .default(2 * availableParallelism())
+    .meta({
+      description: 'The limit on concurrent helper processes.',
+      defaultText: 'twice the cores',
+    }),
+  helper_breaker: wholeNumber(1, 1_000_000)
+    .default(20)
+    .describe(
+      'The number of consecutive helper failures, across all nodes, that opens the circuit breaker. ' +
+        'Hosts then stay queued until a probe run succeeds.',
+    ),
+  helper_dry_run: flag()
+    .default(false)
+    .describe(
+      'Let `slipway plan` call the helper. Set it only if the helper has no side effects when its input ' +
+        'has `dry_run`.',
+    ),
+  update_catch_up: duration({ max: '365d' })
+    .prefault('0s')
+    .describe(
+      'How long after the start of a rollout an absent node still receives its update. `0s` turns this ' +
+        'off. `slipway init` writes `30d`.',
+    ),
+  keep_originals: flag()
+    .default(false)
+    .describe(
+      'Agents keep the original of each file that they replace, and restore it when a configuration ' +
+        'drops the file. `slipway init` turns it on.',
+    ),
+  digest_key_file: path()
+    .optional()
+    .meta({
+      description:
+        'A file with at least 32 random characters, the same on every member. It encrypts the stored ' +
+        'secrets. It is also the key of the stored digests of delivered files, so that a copy of the ' +
+        'store is not enough to guess a short secret. If you change the key, stored secrets count as ' +
+        'missing, and plans list each node as unknown until its next update.',
+      defaultText: 'a key in the store, for the digests',
+    }),
+  token: oneOrList(secret())
+    .optional()
+    .describe(
+      "The provisioning secret, which is the `cht` claim of the nodes' token. During a rotation, a list " +
+        'with the newest first.',
+    ),
+  token_file: path().optional().describe('A file with one secret per line, as an alternative to `token`.'),
+  jwt_verify_cert: jwtVerifyCertField,
+  revoked_tokens: revokedTokensField,
+  ca_statements: path()
+    .optional()
+    .describe(
+      'The file of CA statements to send to enrolled nodes. If the file becomes invalid, the previous ' +
+        'content stays in use.',
+    ),
+  expiry_files: listOf(path())
+    .max(100, 'expected at most 100 files')
+    .default([])
+    .describe(
+      'Further files, each with PEM certificates or a JWT, whose expiry is reported. They are read ' +
+        'every 5 s. A missing file is ignored, and one without read permission is logged once as ' +
+        '`expiry_file_unreadable`.',
+    ),
+  // YAML 1.1 tools write `off` as false.
+  node_keys: z
+    .preprocess((value) => (value === false ? 'off' : value), enumOf(nodeKeysModes))
+    .default('off')
+    .describe("Whether each name is bound to its machine's key. Needs TLS and `features.jwt`."),
+  empty_store: enumOf(['open', 'closed'])
+    .default('open')
+    .describe(
+      'With `closed`, an empty store enrols no machine until `slipway identity open`, because it may ' +
+        'replace a lost one. Needs `node_keys`.',
+    ),
+  backup_within: duration({ max: '365d' })
+    .prefault('0s')
+    .describe(
+      'How soon a backup must follow a binding, a retirement, a revision or a stored secret, before the ' +
+        'site reports a problem. `0s` turns the check off.',
+    ),
   attestation: z
     .object({
-      /** The CSV file that lists the TPM of each name. Reloaded when it changes. */
-      tpm: path().optional(),
-      /** The file with the TPM manufacturers' CA certificates. Reloaded when it changes. */
-      tpm_ca: path().optional(),
-      /** A name that is not listed cannot be bound. */
-      required: flag().default(false),
+      tpm: path().optional().describe('A CSV file that lists the TPM of each name. Needs `node_keys`.'),
+      tpm_ca: path()
+        .optional()
+        .describe(
+          "The file with the TPM manufacturers' CA certificates. If this is set, each TPM key in " +
+            '`attestation.tpm` needs a certificate from one of these CAs, unless its row sets ' +
+            '`skip_tpm_ca`.',
+        ),
+      required: flag().default(false).describe('Refuse to bind a name that `attestation.tpm` does not list.'),
     })
     .prefault({}),
-  /** The rules under which machines enrol with a JWT from their cloud or another issuer. */
-  join: joinField,
-  /** The file with the key that signs server tokens, and limited tokens if it matches `jwt_verify_cert`. */
-  jwt_signing_key: path().optional(),
-  /** The file with the token that the organisation issued for the signing key, unless it is the organisation's key. */
-  jwt_signing_token: path().optional(),
-  /** The validity of a server token if the helper does not set one. */
-  server_jwt_validity: duration({ min: '1m' }).prefault('1y'),
-  /** RE2 patterns for names that a CSR must not request; default: the names of Choria's own users. */
-  cert_deny_list: listOf(z.string()).superRefine(checkDenyList).optional(),
-  /** Globs for the names that a CSR may request besides the node's identity; default: any name. */
-  cert_allowed_names: listOf(
-    text('a pattern such as *.example.net').superRefine(checkAllowedName),
-  ).optional(),
-  /** The authorities that sign certificates for nodes. */
+  join: joinField.describe(
+    'The rules under which machines enrol with a JWT from their cloud or another issuer. Needs `node_keys`.',
+  ),
+  jwt_signing_key: path()
+    .optional()
+    .describe(
+      'The file with the key that signs server tokens: an ed25519 seed in hex, or PEM (ed25519, or RSA ' +
+        'of at least 2048 bits). Required for `features.ed25519`. If it matches `jwt_verify_cert`, it ' +
+        'also signs the tokens that admins request.',
+    ),
+  jwt_signing_token: path()
+    .optional()
+    .describe(
+      'The file with the token that the organisation issued to the signing key. Set it if ' +
+        "`jwt_signing_key` is not the organisation's own key. No server token outlives this token.",
+    ),
+  server_jwt_validity: duration({ min: '1m' })
+    .prefault('1y')
+    .describe('The lifetime of a server token if the helper sets no `server_claims.exp`.'),
+  cert_deny_list: listOf(z.string())
+    .superRefine(checkDenyList)
+    .optional()
+    .meta({
+      description:
+        'RE2 expressions. A CSR or an issued certificate is denied if one matches any part of a requested name. ' +
+        `Setting it replaces the default: \`${defaultDenyPatterns.join('`, `')}\`.`,
+      defaultText: "Choria's user names",
+    }),
+  cert_allowed_names: listOf(text('a pattern such as *.example.net').superRefine(checkAllowedName))
+    .optional()
+    .meta({
+      description:
+        "Globs for the DNS names that a CSR may request besides the node's identity. `[]` allows only the " +
+        'identity. `cert_deny_list` takes precedence.',
+      defaultText: 'any name',
+    }),
   certificates: certificatesFields,
   features: z
     .object({
-      /** Nodes must present a provisioning token. */
-      jwt: flag().default(false),
-      /** Nodes get an ed25519 key and a server token. Turns jwt on. */
-      ed25519: flag().default(false),
-      /** Nodes get a certificate from the helper. */
-      pki: flag().default(false),
-      /** Nodes are upgraded to the release that the helper specifies before they are configured. */
-      upgrades: flag().default(false),
-      /** The helper may return files to install on nodes. */
-      files: flag().default(false),
+      jwt: flag()
+        .default(false)
+        .describe('Require a valid provisioning token, and pass its claims to the helper.'),
+      ed25519: flag()
+        .default(false)
+        .describe(
+          'Have each node generate an ed25519 key, and issue a server token for it. Turns `features.jwt` on.',
+        ),
+      pki: flag().default(false).describe('Have each node generate a key and a CSR for the helper to sign.'),
+      upgrades: flag()
+        .default(false)
+        .describe("Upgrade a node to the version in the helper's `upgrade` before configuring it."),
+      files: flag()
+        .default(false)
+        .describe(
+          'Let the helper return `files` and `directories` to install. Raises the limit on its output ' +
+            'from 8 MiB to 32 MiB. Profiles do not need it.',
+        ),
     })
     .prefault({}),
-  /** The URL that nodes download releases from, passed on unchanged. Without it, every upgrade is refused. */
-  upgrades_repository: text('a URL, on one line', /^[^\r\n]+$/).optional(),
-  /** Configure a node even if its upgrade fails or is refused. */
-  upgrades_optional: flag().default(false),
-  /** Accepted for Choria's sake if a cluster is configured. It has no effect, because all members are active. */
-  leader_election: flag().default(false),
+  upgrades_repository: text('a URL, on one line', /^[^\r\n]+$/)
+    .optional()
+    .describe(
+      'The URL from which nodes download releases, passed to them unchanged. Without it, every upgrade ' +
+        'is refused.',
+    ),
+  upgrades_optional: flag()
+    .default(false)
+    .describe('Configure a node even if its upgrade fails or is refused.'),
+  leader_election: flag()
+    .default(false)
+    .describe(
+      "Accepted for Choria's files if `cluster.url` is set. It has no effect, because all members are active.",
+    ),
   cluster: clusterFields,
-  /** The folder for the event log and the pause state. */
-  data_dir: path().default('/var/lib/slipway'),
+  data_dir: path()
+    .default('/var/lib/slipway')
+    .describe(
+      'The directory for the stored state, created if missing. It must be writable, and used by only ' +
+        'one provisioner.',
+    ),
   events: z
     .object({
-      /** The maximum number of events in the log. */
-      max_count: wholeNumber(1_000).default(1_000_000),
-      /** How long the log keeps events. */
-      max_age: duration({ min: '1m' }).prefault('7d'),
+      max_count: wholeNumber(1_000)
+        .default(1_000_000)
+        .describe('The number of events that the event log retains.'),
+      max_age: duration({ min: '1m' }).prefault('7d').describe('How long the event log retains an event.'),
     })
     .prefault({}),
   records: z
     .object({
-      /** The maximum number of node records, and of bindings. */
-      max_count: wholeNumber(1_000).default(200_000),
+      max_count: wholeNumber(1_000)
+        .default(200_000)
+        .describe(
+          'The limit on node records, and separately on bindings. If there are too many records, the ' +
+            'oldest are deleted, starting with nodes that were never confirmed. If the bindings reach the ' +
+            'limit, new names fail with `BINDINGS_LIMIT`.',
+        ),
     })
     .prefault({}),
-  /** The HTTP receivers of events. */
-  webhooks: webhooksField,
+  webhooks: webhooksField.describe('The HTTP receivers of events.'),
 };
 
 type Features = Readonly<{ features: { jwt: boolean; ed25519: boolean; pki: boolean } }>;

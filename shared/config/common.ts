@@ -2,7 +2,19 @@
 
 import { resolve } from 'node:path';
 import type { TlsConfig } from '../tls/tls-config.js';
-import { duration, enumOf, listenAddress, listenHost, port, resolving, text } from './fields.js';
+import {
+  duration,
+  enumOf,
+  listenAddress,
+  listenHost,
+  listOf,
+  network,
+  path,
+  port,
+  resolving,
+  text,
+  verificationKey,
+} from './fields.js';
 import { tlsSettings } from './tls-settings.js';
 
 /** ASCII only, because the site name is sent in gRPC metadata and used in metric labels. */
@@ -15,29 +27,56 @@ const sitePattern = /^[!-~](?:[ -~]{0,62}[!-~])?$/;
  */
 export function commonFields(defaults: { readonly listen: string; readonly monitorPort: number }) {
   return {
-    /** The name of this installation. Added to every metric, log line and event. */
-    site: text('a name of at most 64 printable ASCII characters', sitePattern).default('default'),
+    site: text('a name of at most 64 printable ASCII characters', sitePattern)
+      .default('default')
+      .describe(
+        "The installation's name, 1 to 64 printable ASCII characters. It identifies the site's store, " +
+          'so it cannot change. It also labels metrics, log lines and events. A node that one site is ' +
+          'provisioning rejects other sites for 2 minutes.',
+      ),
     ...logFields(),
-    /** The listen address of the service's API. */
     listen: listenAddress().default(defaults.listen),
-    /** The host on which /livez, /readyz and /metrics are served. */
-    monitor_host: listenHost().default('0.0.0.0'),
-    /** The port for those endpoints. 0 disables them. */
-    monitor_port: port().default(defaults.monitorPort),
-    /** Encryption, authentication and roles. */
+    monitor_host: listenHost()
+      .default('0.0.0.0')
+      .describe('The host that serves `/livez`, `/readyz` and `/metrics`.'),
+    monitor_port: port()
+      .default(defaults.monitorPort)
+      .describe('The port for `/livez`, `/readyz` and `/metrics`. 0 disables it.'),
     tls: tlsSettings(),
-    /** The time allowed for a graceful shutdown, in milliseconds. Remaining work is then aborted. */
-    shutdown_grace: duration().prefault('20s'),
+    shutdown_grace: duration()
+      .prefault('20s')
+      .describe('The time limit for a graceful stop. Remaining work is then aborted.'),
   };
 }
+
+export const nodeNetworksField = listOf(network())
+  .default([])
+  .describe(
+    'The networks in which nodes are accepted and dialled. An empty list allows all except loopback. ' +
+      'Unspecified, link-local, multicast and broadcast addresses are always rejected.',
+  );
+
+export const jwtVerifyCertField = verificationKey()
+  .optional()
+  .describe(
+    'The public key that verifies provisioning tokens: 64 hex digits (ed25519), or a file with such a ' +
+      'key, a PEM public key or a certificate (ed25519, or RSA of at least 2048 bits). Without it, ' +
+      'discovery checks no tokens. The provisioner requires it for `features.jwt`.',
+  );
+
+export const revokedTokensField = path()
+  .optional()
+  .describe('The file that lists revoked provisioning tokens and operator keys. Set it on both services.');
 
 /** Returns the schema fields for logging. */
 export function logFields() {
   return {
-    /** The minimum level that is logged. */
-    loglevel: enumOf(['debug', 'info', 'warn', 'error']).default('info'),
-    /** `stdout`, `stderr`, or the file that log lines are appended to. */
-    logfile: resolving('a path, stdout or stderr', resolveLogfile).default('stdout'),
+    loglevel: enumOf(['debug', 'info', 'warn', 'error'])
+      .default('info')
+      .describe('The lowest level that is logged.'),
+    logfile: resolving('a path, stdout or stderr', resolveLogfile)
+      .default('stdout')
+      .describe('`stdout`, `stderr` or a file to append to. SIGHUP reopens it.'),
   };
 }
 

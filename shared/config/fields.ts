@@ -31,7 +31,7 @@ export function duration(bounds: { readonly min?: string; readonly max?: string 
   };
   return z
     .string({ error })
-    .meta({ format: 'duration' })
+    .meta({ format: 'duration', ...bounds })
     .transform((text, context) => {
       const problem = (message: string) => {
         context.addIssue({ code: 'custom', message });

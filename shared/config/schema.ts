@@ -7,6 +7,8 @@ import { z } from 'zod';
 export interface Setting {
   /** Dotted: `tls.mode`. */
   readonly path: string;
+  /** The field as it is declared, with its default and its description. */
+  readonly field: z.core.$ZodType;
   /** The setting's input type, without defaults and transforms. */
   readonly schema: z.core.$ZodType;
   readonly hasDefault: boolean;
@@ -18,7 +20,9 @@ export function settingsOf(schema: z.ZodObject, prefix = ''): Setting[] {
     const core = coreOf(field);
     const path = prefix + key;
     const hasDefault = field instanceof z.ZodDefault || field instanceof z.ZodPrefault;
-    return core instanceof z.ZodObject ? settingsOf(core, `${path}.`) : [{ path, schema: core, hasDefault }];
+    return core instanceof z.ZodObject
+      ? settingsOf(core, `${path}.`)
+      : [{ path, field, schema: core, hasDefault }];
   });
 }
 

@@ -67,32 +67,42 @@ function groups() {
 export function tlsSettings() {
   return z
     .object({
-      /** `insecure` must be set explicitly, because bearer tokens and proofs protect nothing without TLS. */
-      mode: enumOf(['required', 'insecure']).default('required'),
-      /** The service's PEM certificate, followed by any intermediates. Reloaded when it changes. */
-      cert: path().optional(),
-      /** The certificate's unencrypted PEM private key. */
-      key: path().optional(),
-      /** The PEM CA certificates that verify clients, other services and this service's own certificate. */
-      ca: path().optional(),
-      /** Key exchange groups in order of preference. If empty, the system default applies. */
-      groups: groups(),
-      /**
-       * Patterns for the client certificate names that grant each role. Setting a role replaces its default.
-       */
+      mode: enumOf(['required', 'insecure'])
+        .default('required')
+        .describe(
+          '`insecure` disables encryption and authentication, so bearer tokens and proofs then protect ' +
+            'nothing.',
+        ),
+      cert: path()
+        .optional()
+        .describe(
+          "The service's PEM certificate, followed by any intermediates. Required unless `tls.mode` is " +
+            '`insecure`, as are `tls.key` and `tls.ca`.',
+        ),
+      key: path().optional().describe("The certificate's unencrypted PEM private key."),
+      ca: path()
+        .optional()
+        .describe("The PEM CA certificates that verify peers and the service's own certificate."),
+      groups: groups().describe(
+        'The allowed key exchange groups: `X25519`, `P-256`, `P-384`, `P-521`, `X448` and, if Node.js ' +
+          'supports it, `X25519MLKEM768`. The service offers the first, but a client may choose any, so ' +
+          "omit expensive ones. An empty list uses OpenSSL's defaults.",
+      ),
       roles: z
         .object({
-          /** May watch and list. */
-          viewer: rolePatterns('viewer'),
-          /** May also pause, provision, release and discover. */
-          operator: rolePatterns('operator'),
-          /**
-           * Is an operator, and may also publish profiles, issue tokens and read withheld hook output. Its default
-           * applies only while `operator` has its own default.
-           */
-          admin: patternList().optional(),
-          /** May watch nodes and request discovery cycles. Used by the provisioner. */
-          provisioner: rolePatterns('provisioner'),
+          viewer: rolePatterns('viewer').describe('The name patterns that grant the viewer role.'),
+          operator: rolePatterns('operator').describe('The name patterns that grant the operator role.'),
+          admin: patternList()
+            .optional()
+            .meta({
+              description:
+                'The name patterns that grant the admin role. If you have changed `tls.roles.operator`, ' +
+                'the default does not apply, and the site has no admins until you set this.',
+              defaultText: '`[URI:slipway:role:admin]`',
+            }),
+          provisioner: rolePatterns('provisioner').describe(
+            'The name patterns that grant the provisioner role.',
+          ),
         })
         .prefault({}),
     })

@@ -1,68 +1,47 @@
-// Checks the manual against the code: settings, defaults, flags, metrics, codes, generated tables and links.
+// Checks the manual against the code: flags, metrics, codes, generated tables and links.
 
 import { readFileSync } from 'node:fs';
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 import { describe, expect, test } from 'vitest';
-import type { z } from 'zod';
-import { agentSchema } from '../../services/agent/config.js';
+import { z } from 'zod';
 import { callHomeMetrics } from '../../services/discovery/call-home/metrics.js';
-import { discoverySchema } from '../../services/discovery/config.js';
 import { discoveryMetrics, registerExpiryMetric } from '../../services/discovery/metrics.js';
 import { usage } from '../../services/mock-node/flags.js';
-import { provisionerSchema } from '../../services/provisioner/config.js';
-import { durationMs } from '../../shared/config/durations.js';
-import { settingsOf } from '../../shared/config/schema.js';
+import { duration, flag, listenAddress, listOf, text, wholeNumber } from '../../shared/config/fields.js';
 import { WaitCause } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import { generatedPages } from '../docs/generated.js';
+import { settingRows } from '../docs/setting-rows.js';
 import { previousRelease } from '../support/previous-release.js';
 import { Receiver } from '../support/webhooks/receiver.js';
-import { allPages, Page, quoted } from './manual-support.js';
+import { allPages, Page } from './manual-support.js';
 import { Site } from './provisioner-support.js';
 
-const configuration = new Page('docs/reference/configuration.md');
 const outcomes = new Page('docs/reference/findings.md');
 
-const tls = { mode: 'insecure' };
-const services = [
-  {
-    name: 'discovery',
-    schema: discoverySchema,
-    given: { tls },
-    rows: ['Both services', 'Discovery'].flatMap((heading) => configuration.rowsUnder(heading)),
-  },
-  {
-    name: 'the provisioner',
-    schema: provisionerSchema,
-    given: { tls, discovery: 'd:1', helper: 'true' },
-    rows: ['Both services', 'Provisioner'].flatMap((heading) => configuration.rowsUnder(heading)),
-  },
-  {
-    name: 'the agent',
-    schema: agentSchema,
-    given: { discovery: 'd:1' },
-    rows: new Page('docs/reference/agent.md').rowsUnder('Settings'),
-  },
-] as const;
-
-/** Settings that the test has to set, or whose default depends on the machine. */
-const uncheckedDefaults = ['helper_concurrency', 'tls.mode', 'discovery', 'helper'];
-
-describe.each(services)('the settings table of $name', ({ schema, given, rows }) => {
-  const paths = settingsOf(schema).map(({ path }) => path);
-  const documented = rows.map(([setting = '', cell = '']) => [quoted(setting).join(), cell] as const);
-
-  test('lists exactly the existing settings', () => {
-    expect(documented.map(([path]) => path).toSorted()).toEqual(paths.toSorted());
+describe('the rows of the settings reference', () => {
+  test('show each default as YAML, and the range that the field enforces', () => {
+    const schema = z.object({
+      hold: duration({ min: '1s', max: '1h' }).prefault('60s').describe('Hold.'),
+      listen: listenAddress().default('[::]:7430').describe('Listener.'),
+      workers: wholeNumber(1, 10_000).default(4).meta({ description: 'Runs.', defaultText: 'the cores' }),
+      hooks: listOf(z.object({ url: text().describe('URL.') }))
+        .optional()
+        .describe('Hooks.'),
+    });
+    expect(settingRows(schema)).toEqual([
+      { path: 'hold', defaultValue: '`60s`', meaning: 'Hold. From `1s` to `1h`.' },
+      { path: 'listen', defaultValue: '`"[::]:7430"`', meaning: 'Listener.' },
+      { path: 'workers', defaultValue: 'the cores', meaning: 'Runs. From 1 to 10,000.' },
+      { path: 'hooks', defaultValue: 'none', meaning: 'Hooks.' },
+      { path: 'hooks[].url', defaultValue: 'required', meaning: 'URL.' },
+    ]);
   });
 
-  test('shows the actual defaults', () => {
-    const defaults = schema.parse(given);
-    const checked = documented.filter(([path]) => !uncheckedDefaults.includes(path));
-    expect(checked.map(([path, cell]) => [path, parseDefault(cell, valueAt(defaults, path))])).toEqual(
-      checked.map(([path]) => [path, valueAt(defaults, path)]),
-    );
+  test('reject a setting without a description', () => {
+    const schema = z.object({ features: z.object({ jwt: flag().default(false) }) });
+    expect(() => settingRows(schema)).toThrow('features.jwt has no description');
   });
 });
 
@@ -161,21 +140,4 @@ function nameWithLabels({ name, values }: Metric): string {
 function labelValues(metric: Metric | undefined, label: string): Set<string> {
   const values = (metric?.values ?? []).map(({ labels }) => String(labels[label] ?? ''));
   return new Set(values.filter((value) => value !== ''));
-}
-
-function valueAt(settings: z.output<z.ZodObject>, path: string): unknown {
-  return path
-    .split('.')
-    .reduce<unknown>((value, key) => (value as Record<string, unknown> | undefined)?.[key], settings);
-}
-
-/** Parses the default in a table cell as the same type as `like`. */
-function parseDefault(cell: string, like: unknown): unknown {
-  const [text] = quoted(cell);
-  // "none" describes an empty map, or a setting without a default.
-  if (text === undefined) return like?.constructor === Object ? {} : undefined;
-  if (Array.isArray(like)) return text === '[]' ? [] : [text];
-  if (typeof like === 'boolean') return text === 'true';
-  if (typeof like === 'number') return /^\d+$/.test(text) ? Number(text) : durationMs(text);
-  return text;
 }

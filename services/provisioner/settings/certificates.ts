@@ -6,32 +6,49 @@ import { duration, flag, path, text } from '../../../shared/config/fields.js';
 const segments = /^[\w@-][\w.@-]*(?:\/[\w@-][\w.@-]*)*\/?$/;
 
 const vault = z.object({
-  /** The server's address. Setting it selects Vault or OpenBao as the signer. */
   url: text('a URL such as https://vault.example.net:8200')
     .refine(
       isVaultUrl,
       'expected https://HOST[:PORT] without credentials or a query; http is only for loopback',
     )
-    .optional(),
-  mount: text('the path of a PKI engine, such as pki', segments).default('pki'),
-  role: text('the name of a role', /^\w[\w.@-]*$/).optional(),
-  /** Read for each request. */
-  token_file: path().optional(),
-  /** The CA of the server's own certificate; default: those of Node.js. */
-  ca_file: path().optional(),
-  namespace: text('a namespace, such as team/web', segments).optional(),
-  timeout: duration({ min: '100ms', max: '1m' }).prefault('10s'),
+    .optional()
+    .describe(
+      'The address of Vault or OpenBao, which then signs instead of `certificates.ca_cert`. `http` is ' +
+        'only for loopback.',
+    ),
+  mount: text('the path of a PKI engine, such as pki', segments)
+    .default('pki')
+    .describe('The path of the PKI engine.'),
+  role: text('the name of a role', /^\w[\w.@-]*$/)
+    .optional()
+    .describe('The role that signs. Required with `url`.'),
+  token_file: path()
+    .optional()
+    .describe('The file with the token, which is read for each request. Required with `url`.'),
+  ca_file: path().optional().meta({
+    description: "The CA that verifies Vault's TLS certificate.",
+    defaultText: 'the CAs that Node.js trusts',
+  }),
+  namespace: text('a namespace, such as team/web', segments)
+    .optional()
+    .describe('The namespace of the engine.'),
+  timeout: duration({ min: '100ms', max: '1m' }).prefault('10s').describe('The time limit for one request.'),
 });
 
 export const certificatesFields = z
   .object({
-    /** The node CA's certificate, followed by its issuers up to the root. */
-    ca_cert: path().optional(),
-    ca_key: path().optional(),
-    /** The ed25519 private key of the SSH host CA. */
-    ssh_ca_key: path().optional(),
-    /** Off by default, because earlier releases accepted a CA for clients only. */
-    require_server_auth: flag().default(false),
+    ca_cert: path()
+      .optional()
+      .describe("The file with the node CA's certificate, followed by its issuers, including the root."),
+    ca_key: path().optional().describe("The file with the node CA's private key."),
+    ssh_ca_key: path().optional().describe('The file with the ed25519 private key of the SSH host CA.'),
+    // Off by default, because earlier releases accepted a CA for clients only.
+    require_server_auth: flag()
+      .default(false)
+      .describe(
+        'Reject a node CA whose extended key usage allows only client certificates. `slipway init` ' +
+          'turns it on.',
+      ),
     vault: vault.prefault({}),
   })
   .superRefine(({ ca_cert, ca_key, vault: { url, role, token_file } }, context) => {

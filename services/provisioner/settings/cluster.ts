@@ -19,28 +19,55 @@ const maxUrlFileBytes = 65_536;
 
 export const clusterFields = z
   .object({
-    /** The PostgreSQL connection URL. Setting it makes this provisioner a member of a cluster. */
     url: secret()
       .superRefine((url, context) => {
         const message = urlProblem(url.reveal());
         if (message !== undefined) context.addIssue({ code: 'custom', message });
       })
-      .optional(),
-    /** A file that contains the URL. */
-    url_file: path().optional(),
-    /** This member's name, which must stay the same across restarts; default: the host name. */
-    name: text(nameFormat, namePattern).optional(),
-    /** The address at which other members reach this member's API. */
+      .optional()
+      .describe(
+        'The URL of a PostgreSQL primary, version 15 or later, which makes this provisioner a member of ' +
+          'a cluster: `postgres://slipway:PASSWORD@db.example.net/slipway`. Percent-encode the password. ' +
+          'The URL may name several servers and TLS settings. Each `site` has its own schema, so sites ' +
+          'may share a database.',
+      ),
+    url_file: path()
+      .optional()
+      .describe(
+        'A file with the URL, as an alternative to `cluster.url`. Each new connection rereads it, but ' +
+          'another host or database needs a restart.',
+      ),
+    name: text(nameFormat, namePattern)
+      .optional()
+      .meta({
+        description:
+          "This member's name: up to 253 letters, digits, dots, hyphens and underscores. It must be " +
+          'unique, and stay the same across restarts.',
+        defaultText: 'the host name',
+      }),
     advertise: hostPort(defaultPorts.provisioner)
       .refine(
         (address) => parseIp(parseHostPort(address).host)?.range() !== 'unspecified',
         'expected an address that other members can dial, got a wildcard address',
       )
-      .optional(),
-    /** How long a silent member keeps its partitions. */
-    lease: duration({ min: '1s', max: '5m' }).prefault('3s'),
-    /** Declares that only synchronous standbys are promoted, so that the event log keeps its ID in a failover. */
-    synchronous_failover: flag().default(false),
+      .optional()
+      .describe(
+        "The address at which other members reach this member's API. Without it, they use `listen`, " +
+          'with the host name in place of `0.0.0.0` or `[::]`.',
+      ),
+    lease: duration({ min: '1s', max: '5m' })
+      .prefault('3s')
+      .describe(
+        'How long a silent member keeps its partitions. A member that cannot renew its lease stops ' +
+          'starting runs after two thirds of this time. A longer lease tolerates a slower database but ' +
+          'delays a takeover.',
+      ),
+    synchronous_failover: flag()
+      .default(false)
+      .describe(
+        "Keep the event log's ID when a standby is promoted. Set it only if every standby that can be " +
+          'promoted is synchronous.',
+      ),
   })
   .prefault({});
 

@@ -78,17 +78,38 @@ function identifiesOwner(conditions: ClaimConditions): boolean {
 const rule = z
   .object(
     {
-      name: text(joinRuleNameRule, joinRuleNamePattern),
-      issuer: shortText('the value of the claim iss'),
-      keys_url: shortText('a URL').refine(isSafeKeysUrl, `expected ${expectedUrl}`).optional(),
-      keys_file: path().optional(),
-      ca_file: path().optional(),
-      claims,
-      names: oneOrList(namePattern()).refine(
-        (all) => all.length <= maxNames,
-        `expected at most ${maxNames} patterns`,
+      name: text(joinRuleNameRule, joinRuleNamePattern).describe(
+        "The rule's name, for profiles and `slipway user-data --join`.",
       ),
-      identity: shortText('a template in quotes, such as "{{ claims.sub }}.example.net"'),
+      issuer: shortText('the value of the claim iss').describe('The exact value of the claim `iss`.'),
+      keys_url: shortText('a URL')
+        .refine(isSafeKeysUrl, `expected ${expectedUrl}`)
+        .optional()
+        .describe(
+          "The issuer's JSON Web Key Set. It needs HTTPS, except on loopback, and must be readable " +
+            'without credentials. Without it, the provisioner reads the URL from ' +
+            '`ISSUER/.well-known/openid-configuration`.',
+        ),
+      keys_file: path()
+        .optional()
+        .describe('A copy of the key set, instead of `keys_url`. Update it when the issuer rotates its key.'),
+      ca_file: path().optional().meta({
+        description: "The CA certificates of the issuer's HTTPS server.",
+        defaultText: 'the public CAs',
+      }),
+      claims: claims.describe(
+        'The exact values that the JWT must have, nested as in the JWT. Put numbers in quotes. A list ' +
+          "gives alternative values. If the JWT's claim is itself a list, it must contain one of your " +
+          'values. At least one claim must identify your account, project or role. `iss`, `aud`, `jti` ' +
+          'and the time claims are not allowed.',
+      ),
+      names: oneOrList(namePattern())
+        .refine((all) => all.length <= maxNames, `expected at most ${maxNames} patterns`)
+        .describe('Globs for the names that need a JWT.'),
+      identity: shortText('a template in quotes, such as "{{ claims.sub }}.example.net"').describe(
+        "A template with the variable `claims`, which must yield the machine's name. Use a claim that " +
+          'differs for each machine.',
+      ),
     },
     { error: ({ input }) => expectedButGot('a map with name, issuer, claims, names and identity', input) },
   )

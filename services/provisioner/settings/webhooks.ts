@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { describeKind, expectedButGot } from '../../../shared/config/describe.js';
+import { formatDuration } from '../../../shared/config/durations.js';
 import { duration, enumOf, listOf, path, secret, text, wholeNumber } from '../../../shared/config/fields.js';
 import { suggestion } from '../../../shared/config/nearest.js';
 import { eventTypeNames, outcomeNames } from '../api/event-names.js';
@@ -15,20 +16,54 @@ const defaultIntervalMs = 60_000;
 const webhook = z
   .object(
     {
-      name: text('a name of 1 to 63 letters, digits, dots, hyphens and underscores', webhookNamePattern),
-      url: secret().superRefine((url, context) => {
-        const message = urlProblem(url.reveal());
-        if (message !== undefined) context.addIssue({ code: 'custom', message });
-      }),
-      format: enumOf(['cloudevents', 'slack']).default('cloudevents'),
-      secret_file: path().optional(),
-      headers: headersField,
-      types: enumNames(eventTypeNames, /^(?:EVENT_TYPE_|SLIPWAY\.)/),
-      outcomes: enumNames(outcomeNames, /^OUTCOME_/),
-      batch: wholeNumber(1, 1_000).default(1),
+      name: text(
+        'a name of 1 to 63 letters, digits, dots, hyphens and underscores',
+        webhookNamePattern,
+      ).describe(
+        "Identifies the webhook's cursor. A webhook with a new name receives only later events. If " +
+          'you use an earlier name again, delivery resumes where it had stopped.',
+      ),
+      url: secret()
+        .superRefine((url, context) => {
+          const message = urlProblem(url.reveal());
+          if (message !== undefined) context.addIssue({ code: 'custom', message });
+        })
+        .describe('An `http` or `https` URL. `user:password@` is sent as Basic authentication.'),
+      format: enumOf(['cloudevents', 'slack']).default('cloudevents').describe('The format of the requests.'),
+      secret_file: path()
+        .optional()
+        .describe(
+          'A file with one to four signing secrets, one per line: base64, with or without `whsec_`. ' +
+            'Required for `cloudevents`.',
+        ),
+      headers: headersField.describe(
+        'Further request headers. Each value is a string, or a map with a one-line `file` and an ' +
+          'optional `prefix`. Headers that describe the body, the connection or the signature are ' +
+          'reserved.',
+      ),
+      types: enumNames(eventTypeNames, /^(?:EVENT_TYPE_|SLIPWAY\.)/).describe(
+        'The event types to send, as for `slipway events --type`. An empty list sends all but ' +
+          '`WEBHOOK_SKIPPED`.',
+      ),
+      outcomes: enumNames(outcomeNames, /^OUTCOME_/).describe(
+        'Unless the list is empty, send only `RUN_FINISHED` events with these outcomes.',
+      ),
+      batch: wholeNumber(1, 1_000)
+        .default(1)
+        .describe(
+          'For `cloudevents`: the most events in one request. Raise it for a large fleet, because ' +
+            'requests are sent one at a time.',
+        ),
       // A longer interval would raise the alert about the lag.
-      interval: duration({ min: '1s', max: '10m' }).optional(),
-      timeout: duration({ min: '100ms', max: '1m' }).prefault('10s'),
+      interval: duration({ min: '1s', max: '10m' })
+        .optional()
+        .meta({
+          description: 'For `slack`: the shortest time between messages.',
+          defaultText: `\`${formatDuration(defaultIntervalMs)}\``,
+        }),
+      timeout: duration({ min: '100ms', max: '1m' })
+        .prefault('10s')
+        .describe('The time limit for one request.'),
     },
     {
       error: ({ input }) =>
