@@ -11,7 +11,7 @@ import { startProcess } from '../support/e2e/site-processes.js';
 import { gitEnv, Repository } from '../support/git-repository.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
-const guide = readFileSync(join(projectRoot(), 'docs/guides/publish-profiles.md'), 'utf8');
+const guide = readFileSync(join(projectRoot(), 'docs/guides/change-the-fleet.md'), 'utf8');
 const section = guide.split(/^## /m).find((each) => each.startsWith('Apply from a pipeline')) ?? '';
 const [pullRequestJob = 'false', mergeJob = 'false'] = [...section.matchAll(/```sh\n(.*?)```/gs)].map(
   ([, script]) => script,
