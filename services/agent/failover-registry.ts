@@ -2,10 +2,8 @@
 
 import { status } from '@grpc/grpc-js';
 import type { Registry, Report } from '../../shared/agent/reports/report.js';
-import { messageOf } from '../../shared/errors.js';
-import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
 import { RpcError } from '../../shared/grpc/errors.js';
-import type { LastReport } from './control/status.js';
+import { type LastReport, reportFailure } from './control/status.js';
 
 export interface Endpoint {
   readonly address: string;
@@ -37,7 +35,7 @@ export class FailoverRegistry implements Registry {
         return intervalMs;
       } catch (error) {
         signal.throwIfAborted();
-        this.#onAttempt({ ...attempt, error: describeCallFailure(messageOf(error)) });
+        this.#onAttempt({ ...attempt, ...reportFailure(error) });
         if (isFlowControl(error)) {
           this.#preferred = index;
           throw error;

@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { durationMs } from '../../shared/config/durations.js';
 import { type ConfigSource, chooseFile } from '../../shared/config/load.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { errorCode, messageOf } from '../../shared/errors.js';
@@ -13,10 +14,13 @@ import { type AgentConfig, loadAgentConfig } from './config.js';
 import { resetCommand, statusCommand } from './control/commands.js';
 import { forgetCommand } from './control/forget.js';
 import { recoverCommand } from './control/recover.js';
+import { waitCommand } from './control/wait.js';
 import { guardExit } from './managed/start-guard.js';
 import { trialVariable } from './managed/trial.js';
 import { Versions } from './managed/versions.js';
 import { checkAgent } from './offline/check.js';
+
+const defaultWait = '2m';
 
 const usage = `Usage: slipway agent [COMMAND] [--config FILE]
 
@@ -24,6 +28,7 @@ Runs the agent that provisions this machine.
 
 Commands:
   status [--json]  Show the state of this node
+  wait             Wait until this node is configured or needs approval, and fail if it cannot be provisioned
   reset            Return this node to provisioning mode; installed files stay in place
   reset --forget   Stop the agent, and remove the node key, the state and the delivered credentials.
                    Run it before you capture an image
@@ -31,9 +36,10 @@ Commands:
   check            Check the configuration, the token and the CA
 
 Options:
-  --config FILE  YAML configuration; default: SLIPWAY_CONFIG, then /etc/slipway/agent.yaml
-  --version      Print the version
-  -h, --help     Print this help
+  --config FILE       YAML configuration; default: SLIPWAY_CONFIG, then /etc/slipway/agent.yaml
+  --timeout DURATION  How long wait waits, apart from an activation; default: ${defaultWait}
+  --version           Print the version
+  -h, --help          Print this help
 
 An environment variable overrides a setting: SLIPWAY_HOOKS_CHECK sets hooks.check.
 Exit codes: 0 done or stopped on request, 1 failed, 2 invalid configuration or command line,
@@ -83,18 +89,24 @@ function serve(process: NodeJS.Process, file: string | undefined, printsVersion:
   );
 }
 
-const commands = ['status', 'reset', 'recover', 'check'] as const;
+const commands = ['status', 'wait', 'reset', 'recover', 'check'] as const;
 
 async function runCommand(
   command: (typeof commands)[number],
   source: ConfigSource,
-  { json, forget }: { readonly json: boolean; readonly forget: boolean },
+  {
+    json,
+    forget,
+    timeoutMs,
+  }: { readonly json: boolean; readonly forget: boolean; readonly timeoutMs: number },
   process: NodeJS.Process,
 ): Promise<string> {
   const notify = (line: string) => void process.stderr.write(`${printable(line)}\n`);
   switch (command) {
     case 'status':
       return await statusCommand(loadAgentConfig(source).config, json, process.env);
+    case 'wait':
+      return await waitCommand(loadAgentConfig(source).config, timeoutMs, notify);
     case 'reset':
       return await (forget ? forgetCommand : resetCommand)(loadAgentConfig(source).config, notify);
     case 'recover':
@@ -110,6 +122,7 @@ function parseCommandLine(args: string[]) {
     config: { type: 'string' },
     json: { type: 'boolean', default: false },
     forget: { type: 'boolean', default: false },
+    timeout: { type: 'string' },
     help: { type: 'boolean', short: 'h', default: false },
     version: { type: 'boolean', default: false },
   } as const;
@@ -120,7 +133,8 @@ function parseCommandLine(args: string[]) {
     if (unexpected !== undefined) throw new Error(`unexpected argument ${JSON.stringify(unexpected)}`);
     if (values.json && command !== 'status') throw new Error('--json applies only to status');
     if (values.forget && command !== 'reset') throw new Error('--forget applies only to reset');
-    return { command, ...values };
+    if (values.timeout !== undefined && command !== 'wait') throw new Error('--timeout applies only to wait');
+    return { command, ...values, timeoutMs: durationMs(values.timeout ?? defaultWait) };
   } catch (cause) {
     throw new UsageError(`${messageOf(cause)} (see --help)`, { cause });
   }

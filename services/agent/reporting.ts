@@ -11,14 +11,12 @@ import { ReportFailureLog } from '../../shared/agent/reports/report-failure-log.
 import type { CaRecovery } from '../../shared/agent/site-ca/recovery.js';
 import type { Clock } from '../../shared/async/clock.js';
 import { systemRandom } from '../../shared/async/random.js';
-import { messageOf } from '../../shared/errors.js';
-import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
 import { type RegistryAnchor, registryCredentials } from '../../shared/grpc/client/service-credentials.js';
 import type { RpcError } from '../../shared/grpc/errors.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import type { Secret } from '../../shared/trust/secret.js';
 import type { AgentConfig } from './config.js';
-import type { LastReport } from './control/status.js';
+import { type LastReport, reportFailure } from './control/status.js';
 import { FailoverRegistry } from './failover-registry.js';
 
 export interface ReportingOptions {
@@ -105,7 +103,7 @@ export class Reporting {
           discovery,
           type,
           time: new Date(clock.now()).toISOString(),
-          ...(error !== undefined && { error: describeCallFailure(messageOf(error)) }),
+          ...(error !== undefined && reportFailure(error)),
         }),
       clock,
       random: systemRandom,

@@ -5,6 +5,9 @@ import type { NodeKey } from '../../../shared/agent/state/node-key.js';
 import type { NodeState, PendingUpdate } from '../../../shared/agent/state/node-state.js';
 import { acceptedUpdate } from '../../../shared/agent/state/update.js';
 import { formatDuration } from '../../../shared/config/durations.js';
+import { messageOf } from '../../../shared/errors.js';
+import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
@@ -17,6 +20,14 @@ export interface LastReport {
   readonly time: string;
   /** Absent if discovery accepted the report. */
   readonly error?: string;
+  /** The code of discovery's refusal, such as TOKEN_REVOKED. */
+  readonly reason?: string;
+}
+
+/** Returns the fields that a failed attempt adds to a {@link LastReport}. */
+export function reportFailure(error: unknown): Pick<LastReport, 'error' | 'reason'> {
+  const reason = error instanceof RpcError ? error.reason : '';
+  return { error: describeCallFailure(messageOf(error)), ...(reason !== '' && { reason }) };
 }
 
 /** The part of the status that only a running agent knows. */

@@ -1,0 +1,129 @@
+// Implements `slipway agent wait`, which reports the result of this node's provisioning.
+
+import { setTimeout as delay } from 'node:timers/promises';
+import { formatDuration } from '../../../shared/config/durations.js';
+import { StartError } from '../../../shared/process/start-error.js';
+import { count } from '../../../shared/text.js';
+import type { AgentConfig } from '../config.js';
+import { readCredentials } from '../credentials.js';
+import { send } from './socket.js';
+import { readNodeKey } from './state-dir.js';
+import type { AgentStatus } from './status.js';
+
+export interface WaitOptions {
+  /** The time that an activation takes is not counted, because its hooks have their own limit. */
+  readonly timeoutMs: number;
+  readonly requiresApproval: boolean;
+  /** Returns undefined if the agent is not running. */
+  readonly readStatus: () => Promise<AgentStatus | undefined>;
+  readonly sleep: (ms: number) => Promise<void>;
+  readonly notify: (line: string) => void;
+}
+
+const pollMs = 500;
+/** A healthy site needs less, so a longer wait is explained. */
+const noticeAfterMs = 10_000;
+
+/** Discovery's refusals that waiting does not end. */
+const finalRefusals = [
+  'TOKEN_INVALID',
+  'TOKEN_REVOKED',
+  'IDENTITY_NOT_ALLOWED',
+  'KEY_MISMATCH',
+  'NODE_RETIRED',
+];
+
+/** Returns the text to print. @throws StartError if the node fails, or the time is up; ConfigError */
+export async function waitCommand(
+  config: AgentConfig,
+  timeoutMs: number,
+  notify: (line: string) => void,
+): Promise<string> {
+  const key = await readNodeKey(config.state_dir);
+  const { claims } = await readCredentials(config, Date.now(), () => {}, key?.enrolment);
+  return await waitForResult({
+    timeoutMs,
+    requiresApproval: claims?.requiresApproval === true,
+    readStatus: () => runningStatus(config.state_dir),
+    sleep: delay,
+    notify,
+  });
+}
+
+async function runningStatus(stateDir: string): Promise<AgentStatus | undefined> {
+  try {
+    return (await send(stateDir, 'status'))?.result;
+  } catch {
+    // An agent that is restarting closes the connection.
+    return undefined;
+  }
+}
+
+/** Polls until the node is configured or needs approval. @throws StartError if it fails, or the time is up */
+export async function waitForResult(options: WaitOptions): Promise<string> {
+  const { timeoutMs, notify } = options;
+  let first: AgentStatus | undefined;
+  let waitedMs = 0;
+  let hasNotified = false;
+  for (;;) {
+    const status = await options.readStatus();
+    first ??= status;
+    const result = status && resultOf(status, first?.activationFailure?.runId, options);
+    if (result !== undefined) return result;
+    if (status?.mode !== 'activating') {
+      if (waitedMs >= timeoutMs)
+        throw new StartError(`no result after ${formatDuration(timeoutMs)}: ${explainWait(status)}`);
+      if (waitedMs >= noticeAfterMs && !hasNotified) {
+        hasNotified = true;
+        for (const line of `Still waiting: ${explainWait(status)}`.split('\n')) notify(line);
+      }
+      waitedMs += pollMs;
+    }
+    await options.sleep(pollMs);
+  }
+}
+
+/**
+ * Returns undefined while the result is open.
+ *
+ * @param earlierFailure the run that had failed before the wait, which the site may be about to repeat
+ * @throws StartError if the node has failed
+ */
+function resultOf(
+  status: AgentStatus,
+  earlierFailure: string | undefined,
+  { requiresApproval }: WaitOptions,
+): string | undefined {
+  const { identity, mode, lastReport: report, activationFailure: failure } = status;
+  const isAccepted = report !== undefined && report.error === undefined;
+  if (mode === 'configured' && isAccepted && report.type === 'PROVISIONED')
+    return `${identity} is configured, with ${count(status.files.length, 'file')}.\n`;
+  if (finalRefusals.includes(report?.reason ?? '')) throw new StartError(explainWait(status));
+  if (mode !== 'provisioning') return undefined;
+  if (failure !== undefined && failure.runId !== earlierFailure) throw new StartError(explainWait(status));
+  if (requiresApproval && isAccepted && !status.enrolled)
+    return `${identity} waits for approval. As an operator, run:\n  ${approvalCommand(status)}\n`;
+  return undefined;
+}
+
+function explainWait(status: AgentStatus | undefined): string {
+  if (status === undefined) return 'the agent is not running; see "journalctl -u slipway-agent".';
+  const { identity, lastReport: report, activationFailure: failure } = status;
+  if (status.error !== undefined) return `the agent of ${identity} cannot start: ${status.error}`;
+  if (report === undefined) return `${identity} has had no answer from its site yet.`;
+  if (report.reason === 'KEY_MISMATCH')
+    return `the name ${identity} belongs to another node key. If this machine replaces that node, run as an operator:\n  ${approvalCommand(status)}`;
+  if (report.error !== undefined) return `${identity} cannot report to ${report.discovery}: ${report.error}`;
+  if (status.mode === 'configured')
+    return `${identity} is configured, but has not confirmed that to its site.`;
+  if (failure !== undefined)
+    return `${identity} could not activate its configuration, and will try again. Fix the cause, or its profile:\n${failure.message}`;
+  return `${identity} has reported to its site, which has sent no configuration. As an operator, run:
+  slipway why ${identity}
+If that says that the node needs approval:
+  ${approvalCommand(status)}`;
+}
+
+function approvalCommand({ identity, nodeKey }: AgentStatus): string {
+  return `slipway identity approve ${identity} ${nodeKey}`;
+}
