@@ -28,10 +28,15 @@ FROM base AS node
 RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends nginx >/dev/null \
  && rm -rf /usr/local/bin/* /usr/local/lib/node_modules /usr/local/include/node /opt/yarn*
 
-# A stock cloud image: it has cloud-init and sshd, and neither the agent nor Node.js. A socket starts sshd, as on Ubuntu.
+# A running server: it has sshd and an administrator with sudo, and neither the agent nor Node.js.
+FROM node AS server
+RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends openssh-server sudo >/dev/null \
+ && useradd --create-home admin && echo 'admin ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/admin
+
+# A stock cloud image: it also has cloud-init. A socket starts sshd, as on Ubuntu.
 # NoCloud is the only data source, so cloud-init contacts no metadata address. The test mounts the seed directory.
-FROM node AS cloud
-RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends cloud-init openssh-server >/dev/null \
+FROM server AS cloud
+RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends cloud-init >/dev/null \
  && rm -f /etc/ssh/ssh_host_* \
  && systemctl disable ssh.service && systemctl enable ssh.socket \
  && printf '%s\n' 'datasource_list: [NoCloud]' 'network: {config: disabled}' 'preserve_hostname: true' \

@@ -14,7 +14,7 @@ export async function docker(...args: readonly string[]): Promise<string> {
 
 export interface ContainerOptions {
   /** The stage of test/machine/Dockerfile. */
-  readonly target: 'site' | 'host' | 'node' | 'cloud';
+  readonly target: 'site' | 'host' | 'node' | 'server' | 'cloud';
   /** The Docker network, which also prefixes the container's name. */
   readonly network: string;
   readonly hostname: string;

@@ -60,6 +60,29 @@ export function useMachines(name: string) {
         mounts: [`${seed}:/var/lib/cloud/seed/nocloud`],
       }),
 
+    /** A server with a short host name, as a hosting company installs it. */
+    server: (host: string) =>
+      new Container({
+        target: 'server',
+        network,
+        hostname: `srv-${host}`,
+        alias: `${host}.slipway.test`,
+        mounts: [],
+      }),
+
+    /** Starts a server, and lets the site's root log in as its administrator. */
+    async rent(server: Container) {
+      started.push(server);
+      await server.start();
+      const key = await site.run(`mkdir -p ~/.ssh; cd ~/.ssh
+        [ -e id_ed25519 ] || ssh-keygen -q -t ed25519 -N '' -f id_ed25519
+        printf 'User admin\\nStrictHostKeyChecking accept-new\\n' >config
+        cat id_ed25519.pub`);
+      await server.run('install -d -o admin /home/admin/.ssh');
+      await server.writeFile('/home/admin/.ssh/authorized_keys', key);
+      await server.waitFor('systemctl is-active ssh');
+    },
+
     /** Runs the tutorial's command that serves the release in the background. */
     async serve(command: string) {
       await site.run(`exec >/dev/null 2>&1; ${command}`);

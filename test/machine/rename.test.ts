@@ -38,13 +38,12 @@ async function expectRenewalAsOldNode(hostname: string, key: string) {
 beforeAll(async () => {
   cpSync(await releaseFolder(), release, { recursive: true });
   await site.start();
-  const [install = '', server = ''] = block('npm install').split('\n');
-  await site.runOnline(install);
-  await serve(server);
+  await site.runOnline(block('npm install'));
+  await serve(block('python3'));
   await site.run(`mkdir /root/checkout; ${block('slipway init')}`);
   await ready();
   await apply({});
-  await site.run(block('slipway user-data'));
+  await site.run(block('slipway user-data --uses'));
   await boot(web);
   await confirmed('web-1');
   await web.run(`umount /etc/hostname; echo ${identity} >/etc/hostname; touch /own-hostname`);

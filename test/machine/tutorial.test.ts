@@ -13,51 +13,76 @@ import { blocksOf, useMachines } from './machines.js';
 const runtime = inspectRuntime(process.execPath);
 const block = blocksOf(projectRoot(), 'docs/tutorial.md');
 
-const checkout = '/root/checkout';
-const profilesFile = `${checkout}/profiles.yaml`;
-const apply = `cd ${checkout} && ${block('slipway apply\n').trim()} --yes`;
+const profilesFile = '/profiles.yaml';
+const apply = `${block('slipway apply\n').trim()} --yes`;
+const join = block('slipway user-data --release').trim();
+/** Runs a script on the site, and returns all of its output and its exit code. */
+const attempt = (script: string) =>
+  site.run(`{ ${script}; } 2>&1 && echo "exit code 0" || echo "exit code $?"`);
 
-const { site, release, machine, serve, boot, ready, confirmed } = useMachines('tutorial');
-const web = machine('web-1');
+const { site, release, machine, server, rent, serve, boot, ready, confirmed } = useMachines('tutorial');
+const web = server('web-1');
 const db = machine('db-1');
 const other = machine('mail-1');
 
 beforeAll(async () => {
   cpSync(await releaseFolder(), release, { recursive: true });
   await site.start();
-  const [install = '', server = ''] = block('npm install').split('\n');
-  await site.runOnline(install);
-  await serve(server);
-
+  await site.runOnline(block('npm install'));
   await site.run(`umask 077; ${block('slipway init')}`);
   await ready();
-  await site.run(`mkdir ${checkout}`);
   await site.writeFile(profilesFile, block('profiles:'));
   await site.run(apply);
-  await site.run(block('slipway user-data'));
-  await boot(web, db, other);
+  await rent(web);
 }, 1_500_000);
 
-test('cloud-init accepts the user data, and the token is private and in no log', async () => {
-  expect(JSON.parse(await web.run('cat /run/cloud-init/result.json')).v1.errors).toEqual([]);
-  await web.run('cloud-init schema --config-file /var/lib/cloud/seed/nocloud/user-data');
-  const token = '/etc/slipway/provisioning.jwt';
-  expect(
-    await web.run(`find /etc /var /run /tmp -xdev -type f -perm -o=r -exec grep -lsFf ${token} {} + || true`),
-  ).toBe('');
-  expect(await web.succeeds(`{ journalctl; cat /var/log/cloud-init*.log; } | grep -Ff ${token}`)).toBe(false);
+test('a cut transfer installs nothing', async () => {
+  expect(await attempt(join.replace('| ssh', '| head -c 5000000 | ssh'))).toMatch(
+    /arrived incomplete.*exit code 1$/s,
+  );
+  expect(await web.succeeds('test -e /etc/slipway || dpkg --status slipway-agent')).toBe(false);
+});
+
+test('one line through sshd configures a running server, and a second run changes nothing', async () => {
+  expect(await attempt(join)).toContain(`\n${block('web-1.slipway.test is')}exit code 0`);
+  const state = () =>
+    web.run(
+      'systemctl show -p InvocationID slipway-agent; sha256sum /etc/slipway/provisioning.jwt /etc/nginx/tls/*',
+    );
+  const before = await state();
+  expect(await attempt(join)).toMatch(/nothing was changed.*is configured.*exit code 0$/s);
+  expect(await state()).toBe(before);
 });
 
 test('curl and ssh verify the web machine by its certificates', async () => {
-  await confirmed('web-1');
-  const [curl, ssh] = block('curl').split('\n');
-  const strictSsh = `${ssh} -o BatchMode=yes -o StrictHostKeyChecking=yes 2>&1 || true`;
-  expect(await site.run(strictSsh)).toContain('Host key verification failed');
+  const [curl, ssh = ''] = block('curl').split('\n');
+  const strictSsh = ssh.replace('ssh', 'ssh -o StrictHostKeyChecking=yes');
+  await site.run('rm ~/.ssh/known_hosts');
+  expect(await attempt(strictSsh)).toContain('Host key verification failed');
   await site.run(block('slipway ca show'));
   expect(await site.run(`${curl} --noproxy '*'`)).toBe('This is web-1.slipway.test.');
-  // The site has no account on the machine. Authentication starts only after the host is verified.
-  expect(await site.run(strictSsh)).toContain('Permission denied');
+  expect(await attempt(strictSsh)).toBe('exit code 0');
+  await confirmed('web-1');
 });
+
+test('cloud-init accepts the user data, and no token is readable or in a log', async () => {
+  await serve(block('python3'));
+  await site.run(block('slipway user-data --uses'));
+  await boot(db, other);
+  expect(JSON.parse(await db.run('cat /run/cloud-init/result.json')).v1.errors).toEqual([]);
+  await db.run('cloud-init schema --config-file /var/lib/cloud/seed/nocloud/user-data');
+  const token = '/etc/slipway/provisioning.jwt';
+  for (const node of [web, db]) {
+    expect(
+      await node.run(
+        `find /etc /var /run /tmp -xdev -type f -perm -o=r -exec grep -lsFf ${token} {} + || true`,
+      ),
+    ).toBe('');
+    expect(
+      await node.succeeds(`{ journalctl; cat /var/log/cloud-init*.log || true; } | grep -Ff ${token}`),
+    ).toBe(false);
+  }
+}, 900_000);
 
 test('the db machine gets its file and runs no hook', async () => {
   await confirmed('db-1');
@@ -182,6 +207,34 @@ test('a broken profile is rolled back, slipway why names the service, and the pr
   await editProfiles('s/retrun/return/');
 });
 
+test('the line reports an approval, a refusal, a failed hook and a name that is taken', {
+  tags: 'extended',
+  timeout: 900_000,
+}, async () => {
+  const second = server('web-2');
+  await rent(second);
+  const joinAs = (name: string, flags = '') =>
+    attempt(
+      join
+        .replace('--name web-1.slipway.test', `${name && `--name ${name}.slipway.test`} ${flags}`)
+        .replace('ssh web-1', 'ssh web-2'),
+    );
+
+  expect(await joinAs('', '--platform deb-arm64')).toMatch(/pass --platform deb-amd64\nexit code 1$/);
+  expect(await joinAs('', '--wait 15s')).toMatch(/no result after 15s.*slipway why srv-web-2.*exit code 1$/s);
+  expect(await joinAs('web-1')).toMatch(/belongs to another node key.*exit code 1$/s);
+
+  await second.writeFile('/etc/nginx/conf.d/broken.conf', 'nonsense;');
+  expect(await joinAs('web-9')).toMatch(/could not activate.*nonsense.*exit code 1$/s);
+  await second.run('rm /etc/nginx/conf.d/broken.conf');
+
+  const output = await joinAs('web-2', '--require-approval');
+  expect(output).toMatch(/waits for approval.*exit code 0$/s);
+  await site.run(/slipway identity approve .*/.exec(output)?.[0] ?? 'false');
+  expect(await second.run('slipway agent wait')).toContain('web-2.slipway.test is configured');
+  await site.run('for name in web-2 web-9; do slipway identity retire $name.slipway.test --yes; done');
+});
+
 test('a wiped host is restored under systemd, and renews its node', async () => {
   await site.run(`cd /; umask 077
     echo password >/etc/slipway/secrets/db; chown slipway-provisioner /etc/slipway/secrets/db
@@ -221,4 +274,12 @@ test('the shell script installs the .tar.gz', async () => {
   );
   await other.run('dpkg --purge slipway-agent; sh /root/user-data.sh');
   await other.waitFor(`/usr/local/bin/slipway-agent status | grep -q 'Agent: *running'`);
+});
+
+test("the manual's commands uninstall a node and the site", async () => {
+  await db.run(`yes | ${blocksOf(projectRoot(), 'docs/guides/add-machines.md')('apt-get purge')}`);
+  expect(await db.succeeds('systemctl is-active slipway-agent || ls /var/lib/slipway-agent')).toBe(false);
+  await site.run(blocksOf(projectRoot(), 'docs/guides/deploy.md')('for unit in'));
+  const remains = `find /etc /var/lib /usr/local /root -iname '*slipway*' -prune; grep -h slipway /etc/passwd /etc/group || true`;
+  expect(await site.run(`${remains}; systemctl list-units --no-legend 'slipway*'`)).toBe('');
 });

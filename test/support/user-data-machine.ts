@@ -47,6 +47,8 @@ export async function newMachine() {
     return out
       .replaceAll('/etc/slipway', at('etc'))
       .replaceAll('/usr/local', at('local'))
+      .replaceAll('/run/systemd/system', at('systemd'))
+      .replaceAll('/var/lib/slipway-agent', at('state'))
       .replaceAll('/dev/console', at('console'));
   }
 
@@ -65,10 +67,12 @@ export async function newMachine() {
   }
 
   /** Resolves when the script has ended and its output is closed, which is what cloud-init waits for. */
-  async function run(script: string, shell: string) {
+  async function run(script: string, shell: string, isPiped = false) {
     writeFileSync(at('script'), script);
     const env = { HOME: root, PATH: at('bin'), TMPDIR: at('tmp'), no_proxy: '127.0.0.1' };
-    const child = spawn(shell, [at('script')], { env, detached: true });
+    const child = spawn(shell, isPiped ? [] : [at('script')], { env, detached: true });
+    // A script that fails does not read the rest.
+    if (isPiped) child.stdin.on('error', () => {}).end(script);
     // The script's background job would otherwise write to the root while that is being removed.
     onTestFinished(() => killGroup(child));
     child.stdout.resume();
@@ -80,7 +84,8 @@ export async function newMachine() {
       console: readOrEmpty(at('console')),
     };
   }
-  return { at, link, remove, program, userData, boot, bootCloudConfig };
+  const pipe = (script: string, shell = '/bin/sh') => run(script, shell, true);
+  return { at, link, remove, program, userData, render, run, pipe, boot, bootCloudConfig };
 }
 
 function killGroup({ pid }: ChildProcess): void {

@@ -110,6 +110,7 @@ function profileSteps(site: string): string {
 
   slipway apply ${profiles}
 
+The profiles can also be in a directory of your own, such as a git checkout: run "slipway apply" there.
 Only an admin can publish. To add another, run "slipway operator add NAME --admin".
 `;
 }
@@ -126,7 +127,11 @@ function machineSteps({ site, network, runtime, preset }: WrittenSite): string {
     const limit = `This site ${reach}. To provision other machines, create a site with a --host that they can reach.`;
     return preset.hasToken ? limit : `${limit}\n${localAgentSteps(site)}`;
   }
-  const boot = `To provision another machine, boot it with user data that has a limited token. Add --package-url if its image lacks the agent:
+  const boot = `To add a running server, with the agent from your release folder:
+
+  slipway user-data --site ${shellWord(site)} --release FOLDER --name NAME --managed | ssh HOST sudo sh
+
+To boot new machines, create user data for cloud-init. Add --package-url if their image lacks the agent:
 
   slipway user-data --site ${shellWord(site)}`;
   if (readSettings(site, 'provisioner').get('node_keys') === 'required') return boot;

@@ -57,17 +57,18 @@ export async function agentPackagesOf(
     throw new UsageError(
       `--package-sha256 is for one package; give --package-file a copy of ${checksumFile}`,
     );
-  return listedPackages(url, source);
+  return (await readPackageList(source)).map((each) => locate(each, url));
 }
 
-async function listedPackages(url: URL, source: URL | string): Promise<AgentPackage[]> {
+/** Returns the packages in a checksum file, in order of preference. @throws CommandError if it lists none */
+export async function readPackageList(source: URL | string): Promise<ListedPackage[]> {
   const chunks: Uint8Array[] = [];
   await readSource(source, 1, (chunk) => chunks.push(chunk));
   const checksums = parseChecksums(decodeText(Buffer.concat(chunks)));
   const listed = ofOneVersion(packagesAmong(checksums), source);
-  return withoutRepeats(listed, source)
-    .toSorted((a, b) => preference.indexOf(a.name.format) - preference.indexOf(b.name.format))
-    .map((each) => locate(each, url));
+  return withoutRepeats(listed, source).toSorted(
+    (a, b) => preference.indexOf(a.name.format) - preference.indexOf(b.name.format),
+  );
 }
 
 /** Packages beside the list take precedence, because a directory then holds other builds. */
@@ -85,7 +86,7 @@ function ofOneVersion(listed: readonly ListedPackage[], source: URL | string): L
   if (versions.length === 0)
     throw unusable(
       source,
-      'it lists no agent package with a SHA-256 checksum. Serve the output of sha256sum for the packages.',
+      'it lists no agent package with a SHA-256 checksum. Use the output of sha256sum for the packages.',
     );
   const version = versions.length === 1 ? versions[0] : productVersion();
   const chosen = listed.filter(({ name }) => name.version === version);

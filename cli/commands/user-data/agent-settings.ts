@@ -20,7 +20,7 @@ export interface AgentSettings {
 }
 
 /**
- * Adds the site's defaults to the settings in the file at `path`. `managed` overrides the file.
+ * Adds the site's defaults to the settings in the file at `path`. `overrides` take precedence over the file.
  *
  * @param siteDiscovery returns the site's address for nodes, and is called only if the file has none
  * @throws ConfigError with the file's line numbers; UsageError
@@ -28,7 +28,7 @@ export interface AgentSettings {
 export function agentSettings(
   siteDiscovery: () => unknown,
   path: string | undefined,
-  managed: boolean,
+  overrides: { readonly managed?: true; readonly identity?: string },
 ): AgentSettings {
   const file =
     path === undefined
@@ -40,7 +40,7 @@ export function agentSettings(
     call_home: true,
     call_home_keep_open: true,
     ...file.settings,
-    ...(managed && { managed }),
+    ...overrides,
   };
   // Relative paths start at the file's directory on the node.
   const loaded = loadAgentConfig(

@@ -3,6 +3,7 @@
 import { Document, Scalar, visit } from 'yaml';
 import { userDataNotice } from '../../options/token.js';
 import { type Installation, type Setup, script } from './script.js';
+import { withPackage } from './script-carried.js';
 
 type UserData = Installation & Setup;
 
@@ -33,5 +34,6 @@ function cloudConfig(data: UserData): string {
 }
 
 function shellScript(data: UserData): string {
-  return `#!/bin/sh\n${userDataNotice}\n${script(data, data)}`;
+  const commands = script(data, data);
+  return `#!/bin/sh\n${userDataNotice}\n${data.carried ? withPackage(commands, data.carried) : commands}`;
 }

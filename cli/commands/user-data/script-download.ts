@@ -57,7 +57,6 @@ transfer_failed() {
   if output_has 'error:? 40[34]'; then tried=$url; url=\${other_url:-$url}; other_url=$tried; fi
   if output_has 'error:? 4(0[0-79]|1[0-9])|Authentication Failed'; then return $permanent; else return 1; fi
 }
-digest() { sha256sum | cut -c1-64; }
 verify() {
   actual=$(digest <"$package")
   [ "$actual" != "$expected" ] || return 0

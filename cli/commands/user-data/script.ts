@@ -5,18 +5,26 @@ import { formatDuration } from '../../../shared/config/durations.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import type { AgentPackage } from './agent-packages.js';
 import { agentSettingsPath, proxyUrlOf } from './agent-settings.js';
+import type { CarriedPackage } from './carried-package.js';
+import { checkServer, keepConfiguredNode, receiveCommands } from './script-carried.js';
 import { downloadCommands, type ScriptProxy } from './script-download.js';
+import { installers, machines } from './script-platforms.js';
 
 export interface Installation {
   /** Names for the distribution's package manager. */
   readonly packages: readonly string[];
   /** The node takes the first that fits. Empty if its image has the agent. */
   readonly agentPackages: readonly AgentPackage[];
-  /** The agent's settings `proxy` and `cloud_init_timeout`. */
+  /** The package that the script itself contains, instead of `agentPackages`. */
+  readonly carried: CarriedPackage | undefined;
+  /** The agent's first discovery address, and its settings `proxy` and `cloud_init_timeout`. */
+  readonly discovery: string;
   readonly proxy: HttpProxy | undefined;
   readonly cloudInitTimeoutMs: number;
   /** How long the node retries each download and installation. */
   readonly retrySeconds: number;
+  /** How long the script waits for the node's result. Undefined if it does not. */
+  readonly waitSeconds: number | undefined;
 }
 
 /** The parts that cloud-init handles by itself in a cloud-config document. */
@@ -27,20 +35,30 @@ export interface Setup {
 }
 
 /**
- * SSH keys come first, so that an operator can log in after a failure. The agent's package is verified before anything
- * else changes, and the agent starts after everything else is in place.
+ * SSH keys come before a download, so that an operator can log in after a failure. The agent's package is verified before
+ * anything else changes, and the agent starts after everything else is in place.
  */
-export function script(
-  { packages, agentPackages, proxy, cloudInitTimeoutMs, retrySeconds }: Installation,
-  { files, sshKeys }: Setup,
-): string {
-  const hasAgent = agentPackages.length > 0;
+export function script(installation: Installation, { files, sshKeys }: Setup): string {
+  const { packages, agentPackages, carried, proxy, retrySeconds, waitSeconds } = installation;
+  const downloads = agentPackages.length > 0;
+  const hasAgent = downloads || carried !== undefined;
+  const settings = files.find(({ path }) => path === agentSettingsPath)?.content ?? '';
+  const awaitResult = waitSeconds === undefined ? '' : 'await_result';
   const lines = [
     prelude,
+    `quiet=${carried !== undefined || waitSeconds !== undefined}`,
+    ...(waitSeconds === undefined ? [] : [awaitFunction(waitSeconds)]),
+    ...(carried
+      ? [
+          checkServer(installation.discovery),
+          keepConfiguredNode(settings, awaitResult),
+          receiveCommands(carried),
+        ]
+      : []),
     ...(sshKeys.length > 0 ? [authorizeFunction] : []),
     ...sshKeys.map((key) => `authorize ${quoteWord(key)} || report "cannot authorize an SSH key"`),
     ...(hasAgent || packages.length > 0 ? [retryFunction(retrySeconds), installFunctions(retrySeconds)] : []),
-    ...(hasAgent ? [choose(agentPackages), downloadCommands(scriptProxy(proxy, files))] : []),
+    ...(downloads ? [choose(agentPackages), downloadCommands(scriptProxy(proxy, files))] : []),
     ...(packages.length > 0 ? [installPackages(packages)] : []),
     ...(files.length > 0 ? [writeFunction] : []),
     ...files.map(({ path, content }) => {
@@ -48,11 +66,25 @@ export function script(
     }),
     ...(hasAgent ? [installAgent] : []),
     'step "cannot enable the agent; it needs systemd, and must be in the image or at --package-url" systemctl enable slipway-agent.service',
-    // The agent waits for cloud-init, so this script must not wait for the agent.
-    'step "cannot start the agent" systemctl restart --no-block slipway-agent.service',
-    announceKey(cloudInitTimeoutMs),
+    ...(waitSeconds === undefined
+      ? // The agent waits for cloud-init, so user data must not wait for the agent.
+        [startAgent('--no-block '), announceKey(installation.cloudInitTimeoutMs)]
+      : [startAgent(''), awaitResult]),
   ];
   return `${lines.join('\n')}\n`;
+}
+
+function startAgent(flags: string): string {
+  return `step "cannot start the agent" systemctl restart ${flags}slipway-agent.service`;
+}
+
+function awaitFunction(seconds: number): string {
+  return `await_result() {
+  slipway-agent --help </dev/null | grep -q '^  wait ' ||
+    fail 'this version of the agent cannot report its result; see "slipway fleet"'
+  say "waiting for the site"
+  slipway-agent wait --config ${quoteWord(agentSettingsPath)} --timeout ${seconds}s </dev/null
+}`;
 }
 
 /** A script that does not write the settings is itself a command line, so it reads the URL from their file. */
@@ -67,18 +99,25 @@ function scriptProxy(proxy: HttpProxy | undefined, files: Setup['files']): Scrip
 /**
  * `$log` holds the output of the last command if it failed, so that the console shows the cause. A full disk has no room
  * for that output, and curl does not name it, so `check_disk` tries a write and keeps the error in `$cause`.
+ * With `$quiet`, a person is reading, and sees a command's output only if it fails. The script outlives a closed output,
+ * as when an SSH connection breaks.
  */
 const prelude = `set -eu +x
 log=/dev/null cause=
+PATH=$PATH:/usr/local/bin
 has() { command -v "$1" >/dev/null; }
+digest() { sha256sum | cut -c1-64; }
+field() { printf '%s\\n' "$state" | grep "^  .$1.: " | cut -d' ' -f4 | tr -d '",'; }
+say() { printf 'slipway: %s\\n' "$1" >&2 || true; }
 report() {
-  printf 'slipway: %s\\n' "$1" >&2
+  say "$1"
   [ ! -w /dev/console ] || (tail -n 15 "$log" >>/dev/console; printf 'slipway: %s\\n' "$1" >>/dev/console) 2>/dev/null || true
 }
 fail() { report "$1"; exit 1; }
 directory=$(mktemp -d 2>&1) || fail "cannot create a temporary directory: \${directory##*: }"
 trap 'rm -rf "$directory"' EXIT
 trap 'exit 1' HUP INT TERM
+trap : PIPE
 log=$directory/log
 check_disk() {
   error=$(head -c 65536 /dev/zero 2>&1 >"$directory/probe") || cause=": cannot write to $directory: \${error##*: }"
@@ -89,7 +128,7 @@ logged() {
   cause=
   : >"$log"
   "$@" </dev/null >>"$log" 2>&1 && status=0 || status=$?
-  cat "$log" >&2 || true
+  if [ $status != 0 ] || ! $quiet; then cat "$log" >&2 || true; fi
   if [ $status = 0 ]; then : >"$log"; else check_disk; return 1; fi
 }
 step() { what=$1; shift; logged "$@" || fail "$what$cause"; }`;
@@ -120,7 +159,7 @@ retry() {
     repeats=$((status == permanent ? repeats + 1 : 0))
     [ $repeats -lt 6 ] || fail "$what$cause; the error looks permanent"
     [ "$(now)" -lt $deadline ] || fail "$what$cause; gave up after ${formatDuration(seconds * 1000)}"
-    printf 'slipway: %s; retrying in %ss\\n' "$what$cause" $delay >&2
+    say "$what$cause; retrying in \${delay}s"
     sleep $delay
     delay=$((delay < 8 ? delay * 2 : 15))
   done
@@ -132,8 +171,8 @@ function installFunctions(retrySeconds: number): string {
   return `apt_get() {
   DEBIAN_FRONTEND=noninteractive apt-get -qy -o DPkg::Lock::Timeout=${Math.min(retrySeconds, 30)} -o DPkg::Options::=--force-confold "$@"
 }
-unknown_package() {
-  grep -Eq 'Unable to locate package|no installation candidate|No match for argument' "$log" && ! grep -Eq 'Failed to (fetch|download)' "$log"
+no_usable_package() {
+  grep -Eq 'Unable to locate package|no installation candidate|No match for argument|without --allow-downgrades' "$log" && ! grep -Eq 'Failed to (fetch|download)' "$log"
 }
 apt_install() {
   apt_get install "$@" && return
@@ -141,11 +180,11 @@ apt_install() {
   : >"$log"
   apt_get update && updated=true || updated=false
   apt_get install "$@" && return
-  if $updated && unknown_package; then return $permanent; else return 1; fi
+  if $updated && no_usable_package; then return $permanent; else return 1; fi
 }
 dnf_install() {
   dnf install -y --setopt=exit_on_lock=True "$@" && return
-  if unknown_package; then return $permanent; else return 1; fi
+  if no_usable_package; then return $permanent; else return 1; fi
 }`;
 }
 
@@ -155,11 +194,9 @@ function installPackages(packages: readonly string[]): string {
 elif has dnf; then install=dnf_install
 else fail ${quoteWord(`${what}: this machine has neither apt-get nor dnf`)}
 fi
+say ${quoteWord(`installing ${packages.join(' ')}`)}
 retry ${quoteWord(what)} $install ${packages.map(quoteWord).join(' ')}`;
 }
-
-const installers = { deb: 'apt-get', rpm: 'dnf', tar: 'tar' };
-const machines = { amd64: 'x86_64', arm64: 'aarch64' };
 
 function choose(agentPackages: readonly AgentPackage[]): string {
   const branches = agentPackages.map(({ url, otherUrl, sha256, name }) => {
@@ -175,8 +212,13 @@ ${branches.join('')}se
 fi`;
 }
 
-/** dnf fails if it cannot reach a repository, although the package rarely needs one. */
+/**
+ * dnf fails if it cannot reach a repository, although the package rarely needs one. SLIPWAY_UPGRADE_VERSION keeps the package
+ * from starting the agent, whose first activation the script's own restart could interrupt.
+ */
 const installAgent = `install_rpm() { dnf_install --disablerepo='*' "$1" || dnf_install "$1"; }
+say "installing the agent"
+export SLIPWAY_UPGRADE_VERSION=
 case $format in
   deb) retry "cannot install the agent package" apt_install "$package.deb" ;;
   rpm) retry "cannot install the agent package" install_rpm "$package.rpm" ;;
@@ -185,7 +227,8 @@ case $format in
     agent=/usr/local/bin/slipway-agent
     [ ! -e "$agent" ] || step "the agent does not run on this $machine machine" "$agent" --version
     ;;
-esac`;
+esac
+unset SLIPWAY_UPGRADE_VERSION`;
 
 const keyPollSeconds = 5;
 /** How long the agent may take to start, after its wait for cloud-init. */
@@ -197,8 +240,7 @@ const agentStartSeconds = 15 * 60;
  */
 function announceKey(cloudInitTimeoutMs: number): string {
   const polls = Math.ceil((cloudInitTimeoutMs / 1000 + agentStartSeconds) / keyPollSeconds);
-  return `field() { printf '%s\\n' "$state" | grep "^  .$1.: " | cut -d' ' -f4 | tr -d '",'; }
-announce_key() {
+  return `announce_key() {
   trap '' HUP
   log=/dev/null polls=0
   while [ $polls -lt ${polls} ]; do
@@ -213,6 +255,5 @@ announce_key() {
   done
   report 'the agent has not reported a node key; see "journalctl -u slipway-agent"'
 }
-PATH=$PATH:/usr/local/bin
 if has slipway-agent; then (exec </dev/null >/dev/null 2>&1; announce_key) & fi`;
 }

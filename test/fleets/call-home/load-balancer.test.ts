@@ -25,7 +25,7 @@ const timeoutMs = 200_000;
 
 /** Starts HAProxy with the settings from the guide, but in round-robin mode, because all nodes have one address. */
 function startHaproxy(stack: Stack, port: number, backends: readonly [number, number]): void {
-  const guide = readFileSync(join(projectRoot(), 'docs/guides/call-home.md'), 'utf8');
+  const guide = readFileSync(join(projectRoot(), 'docs/guides/add-machines.md'), 'utf8');
   const settings = (/```haproxy\n(.*?)```/s.exec(guide)?.[1] ?? '')
     .replace('bind :7410', `bind 127.0.0.1:${port}`)
     .replace('10.0.0.11:7410', `127.0.0.1:${backends[0]}`)

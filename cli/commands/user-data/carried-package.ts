@@ -1,0 +1,61 @@
+// Reads the agent package that a script carries from a release folder.
+
+import { createHash } from 'node:crypto';
+import { existsSync, statSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { checksumFile, type PackageName } from '../../../shared/agent/package-name.js';
+import { CommandError, UsageError } from '../../command-error.js';
+import { readPackageList } from './agent-packages.js';
+import { readSource } from './package-hash.js';
+
+export interface CarriedPackage {
+  readonly name: PackageName;
+  readonly sha256: string;
+  readonly content: Buffer;
+}
+
+export const platforms = [
+  'deb-amd64',
+  'deb-arm64',
+  'rpm-amd64',
+  'rpm-arm64',
+  'tar-amd64',
+  'tar-arm64',
+] as const;
+
+export type Platform = (typeof platforms)[number];
+
+export const defaultPlatform: Platform = 'deb-amd64';
+
+/** The script is one string, whose length V8 limits. */
+const maxMebibytes = 256;
+
+export function platformOf({ format, architecture }: PackageName): Platform {
+  return `${format}-${architecture}`;
+}
+
+/** @throws UsageError or CommandError if the folder has no intact package for the platform */
+export async function readCarriedPackage(folder: string, platform: Platform): Promise<CarriedPackage> {
+  const list = join(folder, checksumFile);
+  if (!statSync(folder, { throwIfNoEntry: false })?.isDirectory() || !existsSync(list))
+    throw new UsageError(
+      `--release needs a folder with the agent's packages and ${checksumFile}, and ${list} does not exist`,
+    );
+  const listed = await readPackageList(list);
+  const chosen = listed.find(({ name }) => platformOf(name) === platform);
+  if (chosen === undefined) {
+    const others = listed.map(({ name }) => platformOf(name)).join(', ');
+    throw new UsageError(
+      `${list} lists no agent package for ${platform}; pass --platform with one of: ${others}`,
+    );
+  }
+  const beside = join(folder, posix.basename(chosen.path));
+  const below = join(folder, chosen.path);
+  const path = existsSync(beside) || !existsSync(below) ? beside : below;
+  const chunks: Uint8Array[] = [];
+  await readSource(path, maxMebibytes, (chunk) => chunks.push(chunk));
+  const content = Buffer.concat(chunks);
+  if (createHash('sha256').update(content).digest('hex') !== chosen.sha256)
+    throw new CommandError(`${path} does not match its checksum in ${checksumFile}; copy the release again`);
+  return { name: chosen.name, sha256: chosen.sha256, content };
+}
