@@ -1,7 +1,8 @@
-// Lists all commands in the order of `--help`. Each command's module is loaded on demand, to keep startup fast.
+// Lists all commands in the order of the help. Each command's module is loaded on demand, to keep startup fast.
 
 import type { Command } from 'commander';
 import { serviceCommand } from './commands/services/commands.js';
+import { commonHeading } from './help/format.js';
 import type { Terminal } from './terminal.js';
 
 /** Adds options and an action to a command. `args` is the whole command line. */
@@ -21,7 +22,7 @@ export interface CommandGroup {
 
 export const commandTable: readonly CommandGroup[] = [
   {
-    heading: 'Common commands:',
+    heading: commonHeading,
     commands: [
       entry(
         'init <DIR>',
@@ -29,8 +30,13 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./commands/init/command.js')).defineInit,
       ),
       entry(
+        'apply [PATH]',
+        'Publish the profiles and update the nodes',
+        async () => (await import('./commands/apply/command.js')).defineApply,
+      ),
+      entry(
         'user-data',
-        'Print user data with a limited token for new machines',
+        'Print a script or cloud-init data that adds machines',
         async () => (await import('./commands/user-data/command.js')).defineUserData,
       ),
       entry(
@@ -54,9 +60,9 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./commands/ui/command.js')).defineUi,
       ),
       entry(
-        'identity',
-        'Approve, list, retire and forget machines',
-        async () => (await import('./commands/identity/command.js')).defineIdentity,
+        'plan [ID]',
+        'Show what an update would change on each node',
+        async () => (await import('./commands/plan/command.js')).definePlan,
       ),
       entry(
         'profiles',
@@ -64,20 +70,40 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./commands/profiles/commands.js')).defineProfiles,
       ),
       entry(
-        'apply [PATH]',
-        'Publish the profiles and update the nodes',
-        async () => (await import('./commands/apply/command.js')).defineApply,
-      ),
-      entry(
         'secret',
         "Set, list and delete the profiles' secrets",
         async () => (await import('./commands/secret/commands.js')).defineSecret,
       ),
       entry(
-        'plan [ID]',
-        'Show what an update would change on each node',
-        async () => (await import('./commands/plan/command.js')).definePlan,
+        'identity',
+        'Approve, list, retire and forget machines',
+        async () => (await import('./commands/identity/command.js')).defineIdentity,
       ),
+      entry(
+        'operator',
+        'Add, list and revoke admins, operators and viewers',
+        async () => (await import('./commands/operator/commands.js')).defineOperator,
+      ),
+      entry(
+        'context',
+        'Save and select connection settings',
+        async () => (await import('./commands/context/commands.js')).defineContext,
+      ),
+      entry(
+        'backup <FILE>',
+        "Save a site's settings, keys, profiles and store",
+        async () => (await import('./commands/backup/command.js')).defineBackup,
+      ),
+      entry(
+        'restore <FILE> [DIR]',
+        'Restore a site from a backup, or check the backup',
+        async () => (await import('./commands/restore/command.js')).defineRestore,
+      ),
+    ],
+  },
+  {
+    heading: 'Control commands:',
+    commands: [
       entry(
         'update [ID]',
         'Send configured nodes their current configuration',
@@ -88,16 +114,6 @@ export const commandTable: readonly CommandGroup[] = [
         'List, follow, stop and resume rollouts',
         async () => (await import('./commands/rollout/command.js')).defineRollout,
       ),
-      entry(
-        'backup <FILE>',
-        "Save a site's settings, keys, profiles and store",
-        async () => (await import('./commands/backup/command.js')).defineBackup,
-      ),
-    ],
-  },
-  {
-    heading: 'Control commands:',
-    commands: [
       entry(
         'pause [MESSAGE]',
         'Pause provisioning',
@@ -139,24 +155,9 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./commands/demo/command.js')).defineDemo,
       ),
       entry(
-        'restore <FILE> [DIR]',
-        'Restore a site from a backup, or check the backup',
-        async () => (await import('./commands/restore/command.js')).defineRestore,
-      ),
-      entry(
         'kubernetes',
         "Bring a site's files and store to the Helm chart's pods",
         async () => (await import('./commands/kubernetes/commands.js')).defineKubernetes,
-      ),
-      entry(
-        'context',
-        'Save and select connection settings',
-        async () => (await import('./commands/context/commands.js')).defineContext,
-      ),
-      entry(
-        'operator',
-        'Add, list and revoke admins, operators and viewers',
-        async () => (await import('./commands/operator/commands.js')).defineOperator,
       ),
       entry(
         'config',
@@ -197,10 +198,11 @@ export const commandTable: readonly CommandGroup[] = [
   {
     heading: 'General commands:',
     commands: [
-      // runSlipway turns `help COMMAND` into `COMMAND --help`.
-      entry('help [COMMAND...]', 'Show the help of a command', async () => (command) => {
-        command.action(() => command.parent?.outputHelp());
-      }),
+      entry(
+        'help [COMMAND...]',
+        'Show the help of a command, or list the commands',
+        async () => (await import('./commands/help/command.js')).defineHelp,
+      ),
       entry(
         'version',
         'Show the versions of this command and the provisioner',
@@ -269,6 +271,13 @@ export const commandTable: readonly CommandGroup[] = [
     ],
   },
 ];
+
+export const commandNames: readonly string[] = commandTable.flatMap(({ commands }) => commands.map(nameOf));
+
+/** Returns the first word of the signature. */
+export function nameOf({ signature }: CommandEntry): string {
+  return signature.split(' ')[0] ?? '';
+}
 
 function entry(signature: string, summary: string, load: CommandEntry['load']): CommandEntry {
   return { signature, summary, load };

@@ -1,38 +1,74 @@
 import { describe, expect, test } from 'vitest';
 import { slipway } from '../test/support/fakes/fake-terminal.js';
-import { commandTable } from './command-table.js';
+import { commandNames, commandTable } from './command-table.js';
 import { serviceNames } from './terminal.js';
 
 describe('the slipway command', () => {
-  test('lists commands and subcommands in --help', async () => {
+  test('fits --help on one screen, with the common commands and the way to the others', async () => {
     const { code, out } = await slipway(['--help']);
     expect(code).toBe(0);
-    const names = commandTable.flatMap(({ commands }) =>
-      commands.map(({ signature }) => signature.split(' ')[0] ?? ''),
+    expect(out.match(/(?<=^ {2})\S+/gm)?.join(' ')).toBe(
+      'init apply user-data status fleet why ui plan profiles secret identity operator context backup restore',
     );
-    const places = names.map((name) => out.search(new RegExp(`^  ${name} `, 'm')));
-    expect(places).toEqual(places.toSorted((one, other) => one - other));
-    expect(places).not.toContain(-1);
+    expect(out).toContain('"slipway help --all"');
+    // The empty text after the last newline stands for the shell's prompt.
+    expect(out.split('\n').length).toBeLessThanOrEqual(24);
+    expect((await slipway([])).err).toBe(out);
+  });
+
+  test.each(['help --all', '--help --all', '--all -h'])(
+    '%s lists every command and the exit codes',
+    async (line) => {
+      const { code, out } = await slipway(line.split(' '));
+      expect(code).toBe(0);
+      expect(out.match(/(?<=^ {2})[a-z]\S*/gm)).toEqual(commandNames);
+      expect(out.match(/^\w+ commands:/gm)).toEqual(commandTable.map(({ heading }) => heading));
+      expect(out).toContain('Exit codes:');
+    },
+  );
+
+  test.each(['--help', 'help --all'])('%s fits each command on one line of 80 columns', async (line) => {
+    const lines = (await slipway(line.split(' '))).out.split('\n');
+    expect(lines.filter((each) => each.length > 80 || each.startsWith('   '))).toEqual([]);
+  });
+
+  test("lists a family's subcommands in its help", async () => {
     expect(await slipway(['certs', '--help'])).toMatchObject({
       code: 0,
       out: expect.stringContaining('dev'),
     });
   });
 
-  test('starts --help with the common commands, and ends it with the diagnostic ones', async () => {
-    const { out } = await slipway(['--help']);
-    const groups = out.split('\n\n').filter((text) => /^\w+ commands:/.test(text));
-    const names = groups.map((text) => text.match(/(?<=^ {2})\S+/gm)?.join(' '));
-    expect(names[0]).toBe(
-      'init user-data status fleet why ui identity profiles apply secret plan update rollout backup',
-    );
-    expect(names.at(-1)).toBe('events hook-output cluster webhooks helper hosts host release nodes discover');
+  test.each([
+    ['status --help', 'such as --context'],
+    ['update --all --help', 'with --timeout 1m by default'],
+    ['help identity retire', 'with --timeout 90s by default'],
+  ])('%s has one line instead of the connection flags', async (line, expected) => {
+    const { out } = await slipway(line.split(' '));
+    expect(out).toContain(`\nConnection flags, ${expected}: see "slipway help connection".\n`);
+    expect(out).not.toContain('--tls-cert');
   });
 
-  test('fits each command of --help on one line of 80 columns', async () => {
-    const lines = (await slipway(['--help'])).out.split('\n');
-    expect(lines.filter((line) => line.length > 80 || line.startsWith('   '))).toEqual([]);
+  test('keeps the flags of a command that only share their names with connection flags', async () => {
+    const { out } = await slipway(['context', 'add', '--help']);
+    expect(out).toMatch(/^ {2}--tls-cert/m);
+    expect(out).not.toContain('help connection');
   });
+
+  test('help connection lists the connection flags for both services', async () => {
+    const { code, out } = await slipway(['help', 'connection']);
+    expect(code).toBe(0);
+    expect(out.match(/(?<=^ {2})--\S+/gm)?.join(' ')).toBe(
+      '--context --provisioner --discovery --tls-cert --tls-key --tls-ca --insecure --timeout',
+    );
+  });
+
+  test.each(['help --all token list', 'help token list --all'])(
+    '%s shows the connection flags',
+    async (line) => {
+      expect((await slipway(line.split(' '))).out).toMatch(/^ {2}--tls-cert/m);
+    },
+  );
 
   test('ignores the zero-width spaces in a name that was copied from a chat message', async () => {
     expect((await slipway(['web-1.\u200bexample.\u200bnet'])).err).toContain("'web-1.example.net'");
@@ -71,6 +107,9 @@ describe('the slipway command', () => {
     { argv: ['certs'], expected: 'Usage' },
     { argv: ['crets'], expected: 'certs' },
     { argv: ['help', 'crets'], expected: 'certs' },
+    { argv: ['help', '--all', 'crets'], expected: 'certs' },
+    { argv: ['--verison'], expected: '--version' },
+    { argv: ['status', '--contxt'], expected: '--context' },
     { argv: ['completion', 'csh'], expected: 'bash, zsh, fish' },
     { argv: ['keys', 'nwe'], expected: 'new' },
     { argv: ['keys', 'new', 'a', 'b'], expected: 'too many arguments' },

@@ -1,6 +1,6 @@
 // Parses the command line, runs the command, and maps errors to messages and exit codes.
 
-import { Command, CommanderError } from 'commander';
+import { Command, CommanderError, type Help } from 'commander';
 import { SettingsError } from '../client/settings-error.js';
 import { monthWarning } from '../shared/config/durations.js';
 import { suggestion } from '../shared/config/nearest.js';
@@ -10,8 +10,10 @@ import { printable } from '../shared/telemetry/printable.js';
 import { productVersion } from '../shared/telemetry/version.js';
 import { TrustError } from '../shared/trust/trust-error.js';
 import { CommandError, exitCodes, SilentExitError } from './command-error.js';
-import { commandTable } from './command-table.js';
+import { commandNames, commandTable } from './command-table.js';
 import { contextReminder } from './context-reminder.js';
+import { formatFullHelp, formatShortHelp } from './help/format.js';
+import { isHelpFlag, parseHelpRequest } from './help/request.js';
 import type { Terminal } from './terminal.js';
 
 /**
@@ -29,10 +31,7 @@ export async function runSlipway(args: readonly string[], terminal: Terminal): P
 async function runCommand(args: readonly string[], terminal: Terminal): Promise<number> {
   try {
     if (args[0] === '__complete') await complete(args.slice(1), terminal);
-    else {
-      const canonical = withHelpAsFlag(withContextLast(args.map(withoutLinkBreaks)));
-      await (await slipwayCommand(canonical, terminal)).parseAsync([...canonical], { from: 'user' });
-    }
+    else await parseAndRun(withContextLast(args.map(withoutLinkBreaks)), terminal);
     return exitCodes.done;
   } catch (error) {
     // Commander has already printed the error or the requested help.
@@ -45,6 +44,13 @@ async function runCommand(args: readonly string[], terminal: Terminal): Promise<
     if (error instanceof SettingsError || error instanceof ConfigError) return exitCodes.usage;
     return error instanceof CommandError ? error.exitCode : exitCodes.failed;
   }
+}
+
+async function parseAndRun(typed: readonly string[], terminal: Terminal): Promise<void> {
+  const { args, showsAll } = parseHelpRequest(typed, commandNames);
+  const slipway = await slipwayCommand(args, terminal, showsAll ? formatFullHelp : formatShortHelp);
+  if (args.some(isHelpFlag)) (await import('./help/examples.js')).addExamples(slipway);
+  await slipway.parseAsync([...args], { from: 'user' });
 }
 
 /** A name that was copied from a Slack webhook's message has a zero-width space after each dot. */
@@ -60,16 +66,6 @@ function withContextLast(args: readonly string[]): readonly string[] {
   return [...args.slice(length, end), ...args.slice(0, length), ...args.slice(end)];
 }
 
-/** An unknown command is passed on without the flag, so that it gets an error and a suggestion. */
-function withHelpAsFlag(args: readonly string[]): readonly string[] {
-  const [first, name, ...rest] = args;
-  if (first !== 'help' || name === undefined || name.startsWith('-')) return args;
-  const entries = commandTable.flatMap(({ commands }) => commands);
-  return entries.some(({ signature }) => signature.split(' ')[0] === name)
-    ? [name, ...rest, '--help']
-    : [name];
-}
-
 /** Serves the scripts of `slipway completion`. */
 async function complete(typed: readonly string[], terminal: Terminal): Promise<void> {
   const { completionLines } = await import('./commands/completion/candidates.js');
@@ -83,7 +79,11 @@ async function complete(typed: readonly string[], terminal: Terminal): Promise<v
 }
 
 /** Builds the program. All commands are listed, but only the invoked one gets its options and action. */
-export async function slipwayCommand(args: readonly string[], terminal: Terminal): Promise<Command> {
+export async function slipwayCommand(
+  args: readonly string[],
+  terminal: Terminal,
+  formatHelp: Help['formatHelp'] = formatShortHelp,
+): Promise<Command> {
   const slipway = new Command('slipway')
     .description('Run, inspect and control the Slipway node provisioning services.')
     .version(productVersion(), '--version', 'print the version')
@@ -91,7 +91,7 @@ export async function slipwayCommand(args: readonly string[], terminal: Terminal
     .helpCommand(false)
     .enablePositionalOptions()
     .showHelpAfterError('(use --help for usage)')
-    .addHelpText('after', exitCodeHelp)
+    .configureHelp({ formatHelp })
     .exitOverride()
     .configureOutput({ writeOut: terminal.out, writeErr: terminal.err });
   const invoked = args.find((arg) => !arg.startsWith('-'));
@@ -125,13 +125,6 @@ function warnAboutMonths(command: Command, terminal: Terminal): void {
   }
   for (const subcommand of command.commands) warnAboutMonths(subcommand, terminal);
 }
-
-const exitCodeHelp = `
-Run "slipway COMMAND --help" for details of a command.
-
-Exit codes: 0 success, 1 failure, 2 invalid arguments or configuration,
-3 not found, 4 service or node unreachable, 5 permission denied,
-6 unfinished (ca rotate).`;
 
 /** Returns the message of an expected error, or undefined for a bug. */
 function expectedErrorMessage(error: unknown): string | undefined {

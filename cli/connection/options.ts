@@ -13,6 +13,7 @@ import {
 import { durationMs } from '../../shared/config/durations.js';
 import { joinWords } from '../../shared/process/shell-words.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { connectionHeading, usualTimeout } from '../help/format.js';
 import { parseTimeout } from '../options/parsers.js';
 import type { Terminal } from '../terminal.js';
 
@@ -33,14 +34,19 @@ export interface Target extends Settings, Pick<ConnectionOptions, 'hasFlags'> {
   readonly timeoutMs: number;
 }
 
+const addressHelp: Readonly<Record<Peer, string>> = {
+  provisioner: "address of the provisioner, or of a cluster's members separated by commas",
+  discovery: 'address of discovery',
+};
+
 /** @param timeout the default of `--timeout` */
-export function addConnectionOptions(command: Command, peer: Peer, timeout = '10s'): Command {
+export function addConnectionOptions(command: Command, peer: Peer, timeout: string = usualTimeout): Command {
   return command
-    .optionsGroup('Connection:')
+    .optionsGroup(connectionHeading)
     .option('--context <NAME>', 'saved settings to use (default: SLIPWAY_CONTEXT, or the current context)')
     .option(
       `--${peer} <HOST:PORT>`,
-      `address of the service (default: ${addressVariable[peer]}, the context, or ${defaultAddress[peer]})`,
+      `${addressHelp[peer]} (default: ${addressVariable[peer]}, the context, or ${defaultAddress[peer]})`,
     )
     .option('--tls-cert <FILE>', 'client certificate, PEM (SLIPWAY_TLS_CERT)')
     .option('--tls-key <FILE>', 'client key, PEM (SLIPWAY_TLS_KEY)')

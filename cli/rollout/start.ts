@@ -12,6 +12,7 @@ import { toDuration } from '../../shared/grpc/time.js';
 import { parseIdentity } from '../../shared/model/identity.js';
 import {
   type BatchSize,
+  maxBatchSize,
   nodesAtOnce,
   olderMaxRolloutNodes,
   rolloutSizeProblem,
@@ -107,7 +108,7 @@ export function addRolloutOptions(command: Command): Command {
     )
     .option(
       '--batch <N>',
-      `nodes that change at once, or a share of the selection such as 5% (default: ${defaults.batch})`,
+      `nodes that change at once, up to ${maxBatchSize}, or a share of the selection such as 5% (default: ${defaults.batch})`,
       parseBatchSize,
     )
     .option(
@@ -121,7 +122,7 @@ export function addRolloutOptions(command: Command): Command {
       parseTimeout,
     )
     .option('--allow-absent', allowAbsentHelp)
-    .option('-y, --yes', 'do not ask for confirmation')
+    .option('-y, --yes', 'do not ask for confirmation; required without a terminal')
     .option('--dry-run', 'show what would happen, and change nothing')
     .option('--detach', "print the rollout's ID and return at once")
     .optionsGroup('Options:');
@@ -129,7 +130,10 @@ export function addRolloutOptions(command: Command): Command {
 
 export function addUpdateOptions(command: Command): Command {
   return command
-    .option('--force', 'send the configuration and new credentials even if nothing has changed')
+    .option(
+      '--force',
+      'send the configuration and new credentials even if nothing has changed, which restores edited files',
+    )
     .option(
       '--allow-removal',
       'pass nodes that have lost their profile to the helper, and remove certificates that the plan does not list',

@@ -3,17 +3,14 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { commandTable } from '../../cli/command-table.js';
+import { commandNames } from '../../cli/command-table.js';
 import { builtFile } from '../../cli/demo/launch/programs.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
 import { run } from '../support/user-shell.js';
 
 const main = builtFile('cli/main.js');
-const commands = commandTable.flatMap((group) =>
-  group.commands.map(({ signature }) => signature.split(' ')[0] ?? ''),
-);
 
-test.each(commands)('slipway %s loads from the bundle', async (command) => {
+test.each(commandNames)('slipway %s loads from the bundle', async (command) => {
   expect(await run('.', process.execPath, main, command, '--help')).toMatch(/usage:/i);
 });
 

@@ -1,13 +1,11 @@
 // Checks that the CLI reference lists exactly the commands, flags and exit codes of the slipway command.
 
-import { Readable } from 'node:stream';
-import type { Command } from 'commander';
 import { describe, expect, test } from 'vitest';
 import { exitCodes } from '../../cli/command-error.js';
 import { commandTable } from '../../cli/command-table.js';
 import { usage as demoUsage } from '../../cli/demo/options.js';
-import { slipwayCommand } from '../../cli/slipway.js';
-import { type ServiceName, serviceNames, type Terminal } from '../../cli/terminal.js';
+import { type ServiceName, serviceNames } from '../../cli/terminal.js';
+import { allLeafCommands, fullNameOf } from '../support/command-definitions.js';
 import { Page, quoted } from './manual-support.js';
 
 const page = new Page('docs/reference/cli.md');
@@ -22,44 +20,12 @@ const sections = [
 
 const flagPattern = /--[a-z][a-z0-9-]*/g;
 
-const silentTerminal: Terminal = {
-  out: () => {},
-  drained: () => undefined,
-  err: () => {},
-  openInput: () => Readable.from([]),
-  readInput: async () => '',
-  now: () => new Date(0),
-  env: {},
-  columns: undefined,
-  timeZone: 'UTC',
-  onStop: () => {},
-  runService: async () => {},
-};
-
 /** Returns every leaf command, such as `token view`, with its flags. */
 async function allCommands(): Promise<{ readonly name: string; readonly flags: readonly string[] }[]> {
-  const names = commandTable.flatMap(({ commands }) =>
-    commands.map(({ signature }) => signature.split(' ')[0] ?? ''),
-  );
-  const found = await Promise.all(
-    names.map(async (name) => {
-      const command = (await slipwayCommand([name], silentTerminal)).commands.find(
-        (each) => each.name() === name,
-      );
-      return command === undefined ? [] : leavesOf(command, name);
-    }),
-  );
-  return found.flat();
-}
-
-function leavesOf(
-  command: Command,
-  name: string,
-): { readonly name: string; readonly flags: readonly string[] }[] {
-  if (command.commands.length > 0) {
-    return command.commands.flatMap((each) => leavesOf(each, `${name} ${each.name()}`));
-  }
-  return [{ name, flags: command.options.flatMap(({ long }) => (long ? [long] : [])) }];
+  return (await allLeafCommands()).map((command) => ({
+    name: fullNameOf(command),
+    flags: command.options.flatMap(({ long }) => (long ? [long] : [])),
+  }));
 }
 
 /** Returns the flags that appear in backticks. */

@@ -45,6 +45,10 @@ export function defineCa(ca: Command, terminal: Terminal): void {
         '--config <FILE>',
         "the provisioner's configuration (default: SLIPWAY_CONFIG, or the site's)",
       ).conflicts(['site', 'context', 'provisioner']),
+    )
+    .addHelpText(
+      'after',
+      "\nWithout the site's files, or with --provisioner, it asks the provisioner. During a rotation, it prints both CAs.",
     );
   addConnectionOptions(show, 'provisioner').action(async (options: Options) => {
     terminal.out(await trustedText(options, terminal));

@@ -36,7 +36,12 @@ export const statementReasons = {
 export function defineStatus(ca: Command, terminal: Terminal): void {
   const command = addStatementsOptions(ca.command('status'))
     .description('Show which site CAs the nodes trust. Exits with 0 once every node has the last statement')
-    .option('--json', 'print JSON');
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      '\nIt lists the nodes that lack the last statement, except retired and refused machines.\n' +
+        'Exit codes: 0 it lists no node, 1 it lists a node or the file has no statement, 3 a filter matches no node.',
+    );
   addConnectionOptions(addFilterOptions(command), 'provisioner').action(async (options: Options) => {
     const statements = await readStatements(statementsPath(options, terminal), terminal);
     const records = await withFleet(options, terminal, (connection) =>

@@ -15,7 +15,8 @@ export function defineCluster(command: Command, terminal: Terminal): void {
   const members = command
     .command('members', { isDefault: true })
     .description('List the members and their share of the partitions (the default)')
-    .option('--json', 'print JSON');
+    .option('--json', 'print JSON')
+    .addHelpText('after', '\nExits with 1 if the provisioner is not in a cluster.');
   addConnectionOptions(members, 'provisioner').action(
     async (options: ConnectionOptions & { json?: true }) => {
       const { cluster } = await withProvisioner(options, terminal, ({ client, call }) =>

@@ -3,6 +3,7 @@
 import type { Command, Option } from 'commander';
 import { Contexts, type Environment } from '../../../client/contexts.js';
 import { usage as demoUsage } from '../../demo/options.js';
+import { helpTopics } from '../../help/request.js';
 import type { ServiceName } from '../../terminal.js';
 
 type Candidate = readonly [word: string, description?: string];
@@ -55,6 +56,8 @@ function candidates(
   const [, flag, typed = ''] = /^(--[^=]+)=(.*)$/.exec(partial) ?? [];
   if (flag !== undefined) return valuesOf(valueOption(flag), typed, env).map((value) => [`${flag}=${value}`]);
 
+  if (before[0] === 'help' && command === program && argumentCount === 0)
+    return partial.startsWith('-') ? [['--all'], ['--help']] : [...subcommandsOf(program), ...helpTopics];
   const own = command.parent === program ? ownArguments[command.name()] : undefined;
   if (own !== undefined)
     return before.at(-1)?.startsWith('-') && partial === '' ? [] : own.map((word) => [word]);
@@ -64,11 +67,14 @@ function candidates(
       long === undefined ? [] : [[long, description] as const],
     );
   }
-  if (command.commands.length > 0)
-    return argumentCount > 0 ? [] : command.commands.map((each) => [each.name(), each.description()]);
+  if (command.commands.length > 0) return argumentCount > 0 ? [] : subcommandsOf(command);
   const argument = command.registeredArguments[argumentCount];
   const values = argument?.name() === 'CONTEXT' ? contextNames(env) : (argument?.argChoices ?? []);
   return values.map((value) => [value]);
+}
+
+function subcommandsOf(command: Command): Candidate[] {
+  return command.commands.map((each) => [each.name(), each.description()]);
 }
 
 function valuesOf(option: Option | undefined, typed: string, env: Environment): readonly string[] {

@@ -31,7 +31,8 @@ export function definePause(command: Command, terminal: Terminal): void {
     .addHelpText(
       'after',
       '\nRuns that have started configuring their node finish. Other runs return to the front of the queue.\n' +
-        'MESSAGE appears in slipway status and slipway why. The pause persists across provisioner restarts.',
+        'MESSAGE appears in slipway status and slipway why. The pause persists across provisioner restarts.\n' +
+        'Pausing again keeps the first message.',
     );
   addConnectionOptions(command, 'provisioner').action((message: string | undefined, options: Options) =>
     withProvisioner(options, terminal, async ({ client, call }) => {

@@ -93,7 +93,10 @@ export function defineEvents(command: Command, terminal: Terminal): void {
 const defaultCount = 50;
 
 const help = `
-Missing events are reported as a gap. On exit, --follow prints a position to pass to --after.`;
+An event must match every filter. Missing events are reported as a gap, whatever the filters. On exit, --follow prints a
+position to pass to --after.
+
+For --since, the default time zone is local, and a time of day that is still to come means yesterday.`;
 
 function parseCount(text: string): number {
   const number = /^\d{1,7}$/.test(text) ? Number(text) : 0;

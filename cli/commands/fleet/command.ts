@@ -78,7 +78,10 @@ export function defineFleet(command: Command, terminal: Terminal): void {
       ),
     )
     .option('--reverse', 'sort in descending order')
-    .option('--watch', 'refresh every second until stopped')
+    .option(
+      '--watch',
+      'refresh every second until stopped; without a terminal, print the totals when they change',
+    )
     .option('-v, --verbose', 'show states, codes and times, and the totals by state and reason')
     .option('--json', 'print JSON')
     .addOption(new Option('--csv', 'print all matching nodes as CSV').conflicts(['json', 'watch']))

@@ -10,13 +10,7 @@ import { list, pending } from './list.js';
 
 const approveHelp = `
 Compare each fingerprint with the one that "slipway agent status" shows on the machine: any machine can appear as
-pending. A name alone is enough only if it is free, and the one machine that claims it has shown a valid token.
-
-Examples:
-  slipway identity approve db1.example.net SHA256:nThbg6kXUpJWGl7E1IGOCspRomTxdCARLviKw6E5SY8
-  slipway identity approve web1.example.net web2.example.net
-  slipway identity approve --match 'web*'
-`;
+pending. A name alone is enough only if it is free, and the one machine that claims it has shown a valid token.`;
 
 /** Forgetting waits for the node's run to end. */
 const changeTimeout = '90s';

@@ -8,9 +8,7 @@ import { siteSecrets } from '../../site/kubernetes/site-secrets.js';
 import type { Terminal } from '../../terminal.js';
 
 const help = `
-The output has private keys. Apply it again after each change to the site's files, such as a renewal or a rotation:
-  slipway kubernetes secrets | kubectl apply --server-side -f -
-
+The output has private keys. Apply it again after each change to the site's files, such as a renewal or a rotation.
 Pods reload the files, but need "kubectl rollout restart" for changed settings.`;
 
 export function defineSecrets(kubernetes: Command, terminal: Terminal): void {

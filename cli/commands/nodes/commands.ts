@@ -36,7 +36,12 @@ export function defineNodes(command: Command, terminal: Terminal): void {
       '--provisioner <HOST:PORT>',
       'with --refused: the provisioner to ask (default: SLIPWAY_PROVISIONER)',
     )
-    .option('--json', 'print JSON');
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      "\n--refused covers all services. If you give only discovery's address, or the provisioner is unreachable, it covers\n" +
+        'only that discovery service.',
+    );
   addConnectionOptions(command, 'discovery').action((options: Options) =>
     options.refused === true ? listRefused(options, terminal) : listNodes(options, terminal),
   );

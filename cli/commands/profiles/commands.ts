@@ -50,7 +50,7 @@ export function defineProfiles(profiles: Command, terminal: Terminal): void {
     .argument('[FILE]', fileHelp)
     .option('--strict', 'also fail if there are warnings')
     .option('--no-secrets', 'do not read the secrets (default if secrets_dir is missing or empty)')
-    .option('--publish', 'also fail if "slipway apply" would refuse a file')
+    .option('--publish', 'also fail if "slipway apply" would refuse a file or the checkout')
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExit codes: 0 valid, 2 invalid.')
     .action(async (file: string | undefined, options: CheckOptions) =>

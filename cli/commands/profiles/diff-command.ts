@@ -60,7 +60,11 @@ export function defineDiff(command: Command, fileHelp: string, terminal: Termina
         .conflicts([...fleetFlags]),
     );
   addConnectionOptions(addNodeOptions(command), 'provisioner')
-    .addHelpText('after', '\nExit codes: 0 with or without differences, 1 a limit is exceeded, 2 invalid.')
+    .addHelpText(
+      'after',
+      "\nWithout --rows or --node, it renders the fleet's nodes from the inputs that the provisioner has stored.\n" +
+        'Exit codes: 0 with or without differences, 1 a limit is exceeded, 2 invalid.',
+    )
     .action(async (old: string, file: string | undefined, options: Options) =>
       diff(old, file ?? (await defaultProfilesFile()), options, terminal),
     );

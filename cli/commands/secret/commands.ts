@@ -46,9 +46,7 @@ export function defineSecret(secret: Command, terminal: Terminal): void {
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
-      '\nNo command shows the value again, and no node is updated. Example:\n' +
-        '  openssl rand -hex 24 | slipway secret set db_password\n' +
-        '  slipway update --secret db_password',
+      '\nNo command shows the value again, and no node is updated until you run "slipway update --secret NAME".',
     );
   addConnectionOptions(set, 'provisioner', timeout).action((name: string, options: SetOptions) => {
     if (set.args.length > 1)

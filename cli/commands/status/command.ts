@@ -45,7 +45,11 @@ const namesPerProblem = 3;
 export function defineStatus(command: Command, terminal: Terminal): void {
   command
     .option('-v, --verbose', 'also show every finding, the queue, the rates and the services')
-    .option('--json', 'print JSON');
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      '\nRates cover the last minute, and counts cover the time since the provisioner started.',
+    );
   addConnectionOptions(command, 'provisioner').action((options: Options) =>
     withProvisioner(options, terminal, async (provisioner) => {
       const status = await provisioner.call(provisioner.client.getStatus, {});

@@ -46,7 +46,11 @@ export function addProvisioningCommand(token: Command, terminal: Terminal): void
       'accept the token only for matching identities; a glob such as "rack7-*.example.net" (repeatable)',
       addPattern,
     )
-    .option('--uses <N>', 'enrol at most N nodes; needs node_keys', wholeNumberParser(1, maxTokenUses))
+    .option(
+      '--uses <N>',
+      `enrol at most N nodes, up to ${maxTokenUses}; needs node_keys`,
+      wholeNumberParser(1, maxTokenUses),
+    )
     .option('--require-approval', 'make each new node wait for "slipway identity approve"; needs node_keys')
     .option('--rebindable', "for diskless nodes: let a new key replace an enrolled node's; needs --identity")
     .option(
@@ -80,6 +84,8 @@ const notes = `
 Without --secret-file, a new secret is written to FILE.secret. Set the provisioner's token_file to that path.
 One input file may be "-" for standard input. The options from --url to --upgrades are for agents that also
 connect to Choria brokers; the mock node does not need them.
+
+In an --identity glob, * matches any text including dots, ? one character, and [0-9a] one of a set. Case is ignored.
 
 Keep the token private: it contains the secret, and its holder can take any name that is not bound to a node key.
 `;

@@ -50,7 +50,11 @@ export function addVerifyCommand(token: Command, terminal: Terminal): void {
     )
     .option('--revoked-tokens <FILE>', 'also reject a provisioning token that this file lists')
     .option('--identity <NAME>', 'also require that the token is valid for this node')
-    .addHelpText('after', '\nExit codes: 0 valid, 1 invalid, 2 invalid arguments or unreadable input.');
+    .addHelpText(
+      'after',
+      "\nWith a site or a context, it also checks that site's revocations, or warns that it cannot.\n" +
+        'Exit codes: 0 valid, 1 invalid, 2 invalid arguments or unreadable input.',
+    );
   addConnectionOptions(command, 'provisioner').action(async (file: string, options: Options) => {
     const text = await readText(file, 'the token', terminal);
     const key = await openKey(options.key);

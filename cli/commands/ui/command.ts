@@ -12,15 +12,12 @@ anyone on this machine who has it can act with your certificate.
 
 With --token-file, it runs as a service: the URL stays the same, users sign in with the token, no browser is
 opened, and actions need --allow-actions. An address other than loopback also needs --public-url.
-A service refuses an admin's certificate.
-
-Example, behind a reverse proxy:
-  slipway ui --listen 127.0.0.1:7450 --public-url https://ops.example.net/slipway/ --token-file ui.token`;
+A service refuses an admin's certificate.`;
 
 export function defineUi(command: Command, terminal: Terminal): void {
   command
     .option('--port <N>', 'port to listen on (default: a free one)', portArgument)
-    .option('--no-open', 'do not open a browser')
+    .option('--no-open', "only print the URL, instead of opening it in BROWSER or the desktop's browser")
     .option('--listen <HOST[:PORT]>', 'address to listen on, with IPv6 in brackets (default: 127.0.0.1)')
     .option('--public-url <URL>', 'URL that browsers open: HTTPS, or HTTP on loopback')
     .option('--token-file <FILE>', 'run as a service, and let users sign in with the token in this file')

@@ -32,9 +32,9 @@ export function defineWebhooks(command: Command, terminal: Terminal): void {
     command.command('list', { isDefault: true }),
     "Show each webhook's lag and last error (the default)",
   ).action((options: Options) => list(options, terminal));
-  define(command.command('test <NAME>'), 'Send a sample event to a webhook', deliveryTimeout).action(
-    (name: string, options: Options) => test(name, options, terminal),
-  );
+  define(command.command('test <NAME>'), 'Send a sample event to a webhook', deliveryTimeout)
+    .addHelpText('after', '\nExits with 1 if the receiver does not accept the event.')
+    .action((name: string, options: Options) => test(name, options, terminal));
   define(
     command.command('skip <NAME>'),
     'Pass over an event that the receiver keeps rejecting',

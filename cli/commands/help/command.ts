@@ -1,0 +1,43 @@
+// The `slipway help` command. It prints only the connection flags, because help/request.ts rewrites its other forms.
+
+import { Command, type Help, type Option } from 'commander';
+import { addConnectionOptions } from '../../connection/options.js';
+import type { Terminal } from '../../terminal.js';
+
+const topics = `
+"slipway help connection" shows the flags that connect a command to a site.`;
+
+const introduction = `Every command that calls a service takes these flags. Each setting comes from
+its flag, or else from its variable, the context or the default. "slipway init"
+and "slipway context" save contexts, so you rarely need more than --context.`;
+
+const notes = `"nodes" and "discover" call discovery, and take --discovery. The other commands
+take --provisioner.
+
+Commands that wait for a node or transfer files have a longer default timeout,
+which their help states.`;
+
+export function defineHelp(command: Command, terminal: Terminal): void {
+  command
+    .option('--all', 'list every command, or every flag of COMMAND')
+    .addHelpText('after', topics)
+    .action(() => terminal.out(connectionHelp(command.createHelp())));
+}
+
+function connectionHelp(help: Help): string {
+  const options = allConnectionOptions();
+  const width = Math.max(...options.map(({ flags }) => flags.length));
+  const lines = options.map((option) =>
+    help.formatItem(option.flags, width, help.optionDescription(option), help),
+  );
+  return `${introduction}\n\nConnection flags:\n${lines.join('\n')}\n\n${notes}\n`;
+}
+
+/** Returns the flags for the provisioner, with discovery's address after the provisioner's. */
+function allConnectionOptions(): Option[] {
+  const { options: discoveryOptions } = addConnectionOptions(new Command(), 'discovery');
+  const discoveryAddress = discoveryOptions.filter(({ long }) => long === '--discovery');
+  return addConnectionOptions(new Command(), 'provisioner').options.flatMap((option) =>
+    option.long === '--provisioner' ? [option, ...discoveryAddress] : [option],
+  );
+}
