@@ -138,7 +138,7 @@ groups:
             Nodes arrive faster than they are provisioned. Find the slow step on the dashboard, then raise "workers"
             or "helper_concurrency", or speed up the helper. If runs are waiting for token signing credentials, renew
             them.
-          manual: docs/performance.md#sizing
+          manual: docs/reference/limits.md#sizing
 
       - alert: SlipwayQueueFull
         expr: increase(slipway_provisioner_dropped_total[10m]) > 0
@@ -149,7 +149,7 @@ groups:
           description: >-
             Dropped hosts are sighted again in the next discovery cycle. If this continues, raise "queue_limit" and
             check why the queue is not draining.
-          manual: docs/performance.md#sizing
+          manual: docs/reference/limits.md#sizing
 
       - alert: SlipwayRunsFail
         expr: >-
@@ -164,7 +164,7 @@ groups:
           description: >-
             The dashboard shows the failure reasons, and the manual has a remedy for each. "slipway events --follow"
             shows the affected nodes.
-          manual: docs/reference/outcomes-and-errors.md#failure-reasons
+          manual: docs/reference/findings.md#failure-reasons
 
       - alert: SlipwayHostsBackOff
         expr: slipway_provisioner_hosts{state="BACKING_OFF"} > 0
@@ -189,7 +189,7 @@ groups:
             Runs have no lasting effect: the helper re-enables provisioning, the node loses its configuration, or an
             upgrade changes nothing. Look up the reason in the manual. "slipway hosts --state backing-off" lists the
             nodes, and "slipway events --type provision-loop" lists those that loop without a failure.
-          manual: docs/reference/outcomes-and-errors.md#failure-reasons
+          manual: docs/reference/findings.md#failure-reasons
 
       - alert: SlipwayConfirmationsMissed
         expr: increase(slipway_provisioner_confirmations_missed_total[30m]) > 0
@@ -249,7 +249,7 @@ groups:
           summary: "{{ $labels.name }} of {{ $labels.job }} at {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: >-
             Replace the credential file. It is reloaded without a restart.
-          manual: docs/guides/rotate-credentials.md#rotate-credentials
+          manual: docs/guides/manage-credentials.md#renew-the-sites-credentials
 
       - alert: SlipwayCredentialExpiresSoon
         expr: >-
@@ -263,7 +263,7 @@ groups:
           description: >-
             Replace the credential file now. After it expires, connections are refused or tokens cannot be signed, and
             provisioning stops.
-          manual: docs/guides/rotate-credentials.md#rotate-credentials
+          manual: docs/guides/manage-credentials.md#renew-the-sites-credentials
 
       - alert: SlipwayNodeCredentialsExpiring
         expr: sum by (site) (slipway_provisioner_nodes_expiring) > 0
@@ -380,7 +380,7 @@ groups:
           summary: "A rollout in site {{ $labels.site }} has stopped with work left to do"
           description: >-
             "slipway status" gives its ID and the cause. Resume it, start a new one, or revert the change.
-          manual: docs/guides/operate.md#rollouts-that-need-attention
+          manual: docs/guides/troubleshoot.md#rollouts-that-need-attention
 
       - alert: SlipwayFailedProfileServed
         expr: max by (site) (slipway_provisioner_rollouts_with_failed_profile) > 0
@@ -391,7 +391,7 @@ groups:
           summary: "New machines in site {{ $labels.site }} still receive a profile whose update failed"
           description: >-
             "slipway status" names the rollout. Revert or fix the profile, or repair the failed nodes and update them.
-          manual: docs/guides/operate.md#rollouts-that-need-attention
+          manual: docs/guides/troubleshoot.md#rollouts-that-need-attention
 
       - alert: SlipwayRenewalsFail
         expr: sum by (site) (increase(slipway_provisioner_updates_total{kind="RENEWAL",result="FAILED"}[1h])) >= 3
@@ -412,7 +412,7 @@ groups:
           summary: "The provisioner at {{ $labels.instance }} cannot use the cluster's database"
           description: >-
             It starts no runs and buffers its events until the database is back. Its /readyz endpoint gives the error.
-          manual: docs/guides/operate-the-database.md#outages
+          manual: docs/guides/run-a-cluster.md#outages
 
       - alert: SlipwayDatabaseUnstable
         expr: increase(slipway_provisioner_database_outages_total[30m]) >= 3
@@ -422,7 +422,7 @@ groups:
           summary: "The provisioner at {{ $labels.instance }} keeps losing the cluster's database"
           description: >-
             Search its log for database_unavailable, and check the database's load, disk and network.
-          manual: docs/guides/operate-the-database.md#outages
+          manual: docs/guides/run-a-cluster.md#outages
 
       - alert: SlipwayEventsLost
         expr: increase(slipway_provisioner_events_lost_total[15m]) > 0
@@ -433,7 +433,7 @@ groups:
           description: >-
             Provisioning continues, and subscribers receive a gap message. "slipway status" shows the error. Usually
             the disk that holds "data_dir" is full.
-          manual: docs/guides/subscribe-to-events.md#gaps
+          manual: docs/guides/integrate.md#gaps
 
       - alert: SlipwayEnrolmentClosed
         expr: max by (site) (slipway_provisioner_enrolment_closed) == 1
@@ -482,7 +482,7 @@ groups:
           description: >-
             Discovery logs a summary with source addresses once a minute (event "reports_refused"). The manual has a
             remedy for each reason. Investigate any source that you do not recognise.
-          manual: docs/reference/outcomes-and-errors.md#refused-reports
+          manual: docs/reference/findings.md#refused-reports
 
       - alert: SlipwayDiscoveryOverloaded
         expr: >-
@@ -496,7 +496,7 @@ groups:
             Nodes retry later, so new nodes are discovered late. Raise "max_reports_per_second" for RATE_LIMITED, or
             "max_reports_per_source" for SOURCE_RATE_LIMITED. For OVERLOADED, use a faster machine or add a discovery
             service.
-          manual: docs/reference/outcomes-and-errors.md#refused-reports
+          manual: docs/reference/findings.md#refused-reports
 
       - alert: SlipwayWebhookBehind
         expr: >-
@@ -510,7 +510,7 @@ groups:
           description: >-
             "slipway webhooks" shows the last error. Repair the receiver, raise "batch" if it is only slow, or use
             "slipway webhooks skip" if it rejects one event. Events wait until retention removes them.
-          manual: docs/guides/webhooks.md#failures
+          manual: docs/guides/integrate.md#webhook-failures
 
       - alert: SlipwayWebhookGap
         expr: increase(slipway_provisioner_webhook_events_total{result="GAP"}[15m]) > 0
@@ -520,7 +520,7 @@ groups:
           summary: "Webhook {{ $labels.webhook }} in site {{ $labels.site }} missed events"
           description: >-
             The receiver got a gap event with the range and the reason. Reconcile it with "slipway fleet --json".
-          manual: docs/guides/webhooks.md#write-a-receiver
+          manual: docs/guides/integrate.md#write-a-receiver
 
       - alert: SlipwayNodeConflict
         expr: increase(slipway_provisioner_sightings_total{type="CONFLICT"}[15m]) > 0

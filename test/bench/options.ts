@@ -141,7 +141,7 @@ Options:
   --help                Show this help
 `;
 
-/** Defaults by fleet size. The helper modes follow the advice in docs/performance.md. */
+/** Defaults by fleet size. The helper modes follow the advice in docs/reference/limits.md. */
 const smallFleet = { within: '1s', helper: 'exec-sh' } as const;
 const largeFleet = { within: '1m', helper: 'persistent-python' } as const;
 

@@ -41,7 +41,7 @@ export interface StoredCa {
 
 export function cannotRotate(kind: CaKind, why: string): CommandError {
   return new CommandError(
-    `cannot rotate the ${nameCas([kind])}: ${why}. Name only the other CAs (site, node, ssh), or see "Your own CA" in docs/guides/rotate-credentials.md`,
+    `cannot rotate the ${nameCas([kind])}: ${why}. Name only the other CAs (site, node, ssh), or see "Your own CA" in docs/guides/manage-credentials.md`,
   );
 }
 

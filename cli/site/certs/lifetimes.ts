@@ -1,4 +1,4 @@
-// The lifetimes of a site's own credentials, and the rule for renewing them. See docs/decisions/site.md.
+// The lifetimes of a site's own credentials, and the rule for renewing them. See development/decisions/site.md.
 
 import type { X509Certificate } from 'node:crypto';
 

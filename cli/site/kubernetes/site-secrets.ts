@@ -49,7 +49,7 @@ function checkSite(site: string): void {
   const { publish, cluster } = loadSettingsOnly({ file, env: {} });
   if (!publish)
     throw new CommandError(
-      `${file} lacks "publish: true", and pods receive profiles only through "slipway apply". See "Switch a site" in docs/guides/publish-profiles.md.`,
+      `${file} lacks "publish: true", and pods receive profiles only through "slipway apply". See "Switch a site" in docs/reference/profiles.md.`,
     );
   if ((cluster.url ?? cluster.url_file) !== undefined)
     throw new CommandError(

@@ -204,7 +204,7 @@ async function stageFiles(
     );
   if (runtime === 'kubernetes' && !isPublishing(staged))
     throw new CommandError(
-      `cannot restore ${file} to Kubernetes: its site does not publish its profiles. See "Switch a site" in docs/guides/publish-profiles.md, and then take a new backup.`,
+      `cannot restore ${file} to Kubernetes: its site does not publish its profiles. See "Switch a site" in docs/reference/profiles.md, and then take a new backup.`,
     );
   keepOwnFiles(site, staged);
   const { place, unmounted } = await relocateSite(staged, { from, to: site, runtime });

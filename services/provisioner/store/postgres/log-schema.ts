@@ -1,4 +1,4 @@
-// The tables and functions of the event log in schema version 1. See docs/decisions/postgresql.md.
+// The tables and functions of the event log in schema version 1. See development/decisions/postgresql.md.
 
 /** A plan that was cached while `events` was small would scan the whole table after a burst. */
 const settings = 'set search_path from current set plan_cache_mode = force_custom_plan';

@@ -1,4 +1,4 @@
-// Decides how a database connection is encrypted and verified. See "TLS" in docs/guides/operate-the-database.md.
+// Decides how a database connection is encrypted and verified. See "TLS" in docs/guides/run-a-cluster.md.
 
 import type { ConnectionOptions } from 'node:tls';
 import { readTlsFiles, withStandardFiles } from './tls-files.js';

@@ -24,7 +24,7 @@ export const protobufPackage = "slipway.node.v1";
 export const protobufFileName = "slipway/node/v1/node.proto";
 
 /**
- * The API that the agent on a node serves to the provisioner. docs/development/write-an-agent.md explains how to
+ * The API that the agent on a node serves to the provisioner. development/write-an-agent.md explains how to
  * implement it.
  *
  * Every call except Identify carries this metadata:

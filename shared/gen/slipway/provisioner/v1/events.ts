@@ -835,7 +835,7 @@ export interface RunFinished {
     | undefined;
   /**
    * A code that is more exact than `outcome` and `reason`, such as NO_PROFILE for a deferral. Not set if there is none.
-   * docs/reference/outcomes-and-errors.md lists the codes.
+   * docs/reference/findings.md lists the codes.
    */
   cause?: string | undefined;
 }
