@@ -114,7 +114,10 @@ export class JoinRules implements JoinPolicy {
       audiences,
       now: this.#options.clock.now(),
     });
-    return failure ?? rule.check(identity, claims) ?? { rule: name, claimsJson: JSON.stringify(claims) };
+    if (failure !== undefined) return failure;
+    const mismatch = rule.check(identity, claims);
+    if (mismatch !== undefined) return mismatch;
+    return { rule: name, claimsJson: JSON.stringify(claims) };
   }
 }
 

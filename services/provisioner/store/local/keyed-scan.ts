@@ -15,6 +15,26 @@ interface IndexOptions {
   readonly salvages: boolean;
 }
 
+type EntryId = Pick<KeyedRow, 'space' | 'key'>;
+
+/** Maps each entry to the number of its latest line. A Map would need too much memory for a large store. */
+class LatestLines {
+  /** The table cannot remove a row, so a deleted entry has line 0, which does not exist. */
+  readonly #table = new DigestTable(1);
+
+  set({ space, key }: EntryId, line: number): void {
+    this.#table.row(`${space}\0${key}`)[0] = line;
+  }
+
+  delete(entry: EntryId): void {
+    this.set(entry, 0);
+  }
+
+  *values(): Generator<number> {
+    for (const line of this.#table.firstValues()) if (line !== 0) yield line;
+  }
+}
+
 export class KeyedScan extends JournalScan<Entry> {
   readonly #counters = new Map<string, number>();
 
@@ -24,7 +44,7 @@ export class KeyedScan extends JournalScan<Entry> {
 
   /** Finds the last line of each entry. @throws StartError */
   async index({ log, salvages }: IndexOptions, report: ReportBytes): Promise<void> {
-    const lines = new DigestTable(1);
+    const latestLines = new LatestLines();
     const visit = (change: Entry | undefined, line: number) => {
       if (!salvages) checkLine(this.path, change, line);
       if (change === undefined || 'format' in change) return;
@@ -32,13 +52,14 @@ export class KeyedScan extends JournalScan<Entry> {
       if (counter?.used === 0) this.#counters.delete(counter.key);
       else if (counter !== undefined) this.#counters.set(counter.key, counter.used);
       if (entry === undefined) return;
-      lines.row(`${entry.space}\0${entry.key}`)[0] = 'value' in entry ? line : 0;
+      if ('value' in entry) latestLines.set(entry, line);
+      else latestLines.delete(entry);
     };
     await this.read(visit, report).catch((error: unknown) => {
       throw readError(this.path, error);
     });
     if (!salvages) checkEnd(this, log);
-    this.select(lines.firstValues());
+    this.select(latestLines.values());
   }
 
   async *batches(report: ReportBytes): AsyncGenerator<StoreBatch> {
