@@ -8,7 +8,7 @@ import { ProgressDisplay, type Screen } from './display.js';
 import { ServiceEndedError } from './launch/service-process.js';
 import { Stack } from './launch/stack.js';
 import { prepareMixedFleet } from './mixed-fleet.js';
-import { type DemoOptions, hasTour } from './options.js';
+import { type DemoOptions, usesProfiles } from './options.js';
 import { writeProfiles } from './profiles.js';
 import { initialProgress, ProgressTracker, readProgress } from './progress.js';
 import type { DemoResult } from './summary.js';
@@ -33,7 +33,7 @@ export async function prepareDemo(options: DemoOptions, directory: string): Prom
     provisioner: {
       interval,
       helper_breaker: 1_000_000,
-      ...(hasTour(options) && (await writeProfiles(directory))),
+      ...(usesProfiles(options) && (await writeProfiles(directory))),
     },
     ...(ui && { swarm: await prepareMixedFleet(directory, nodes) }),
   });

@@ -10,7 +10,7 @@ import type { RehearsalOptions } from './rehearsal/inputs.js';
 export interface DemoOptions {
   /** From 1 to 20,000. */
   readonly nodes: number;
-  /** The helper's command line, or undefined for the example helper. */
+  /** The helper's command line, or undefined for the demo's profiles or, without TLS, the example helper. */
   readonly helper: string | undefined;
   /** Keep everything running after the last node is confirmed. */
   readonly keep: boolean;
@@ -29,9 +29,14 @@ export interface DemoUi {
   readonly open: boolean;
 }
 
-/** Returns true if the demo shows approvals and a rollout. They need node keys, and profiles would replace a helper. */
-export function hasTour({ ui, insecure, helper }: DemoOptions): boolean {
-  return ui !== undefined && !insecure && helper === undefined;
+/** Returns true if the demo's own profiles configure the nodes. Their certificates need TLS, and they would replace a helper. */
+export function usesProfiles({ insecure, helper }: DemoOptions): boolean {
+  return !insecure && helper === undefined;
+}
+
+/** Returns true if the demo shows approvals and a rollout. */
+export function hasTour(options: DemoOptions): boolean {
+  return options.ui !== undefined && usesProfiles(options);
 }
 
 /** The command line is invalid. */
@@ -44,13 +49,14 @@ export const usage = `usage: slipway demo [--nodes N] [--helper COMMAND] [--keep
        npm run demo -- [the same flags]
 
 Starts discovery, the provisioner and simulated nodes on loopback, and shows progress until every node is
-confirmed. Uses TLS, node keys and a token with one use for each node, all generated for this demo. Exits
-with 0 if every node was confirmed, and with 1 otherwise.
+confirmed. It then shows one node's steps and what that node received. Uses TLS, node keys, profiles and a
+token with one use for each node, all generated for this demo. Exits with 0 if every node was confirmed, and
+with 1 otherwise.
 
   --nodes N           number of nodes, 1 to 20000 (default: 25, or 400 with --ui)
-  --helper COMMAND    helper to run, such as "python3 /path/to/helper.py" (default: the minimal example)
+  --helper COMMAND    helper to run instead of the profiles, such as "python3 /path/to/helper.py"
   --keep              keep the services running at the end, until Ctrl-C
-  --insecure          disable TLS, tokens and keys
+  --insecure          disable TLS, tokens and keys; the default helper is then the minimal example
   --ui                show the dashboard while nodes arrive, some of them unhealthy; exit with 0 at Ctrl-C.
                       Without --helper and --insecure, it also shows approvals, profiles and a rollout
   --port N            the dashboard's port (default: a free one)

@@ -1,10 +1,10 @@
-// Writes the profiles of the dashboard demo, and makes the edit that its rollout delivers.
+// Writes the demo's profiles, and makes the edit that the dashboard demo rolls out.
 
 import { join } from 'node:path';
 import { writeAtomically } from '../files/write.js';
 import { authoritySettings, createAuthorities } from '../site/certs/authorities.js';
 
-/** A simulated node's role depends on the last digit of its number. */
+/** In the dashboard demo, a node's role depends on the last digit of its number. Otherwise every node is `web`. */
 const profiles = `profiles:
   - name: db
     match: { identity: "node-????[37]-*.swarm.local" }

@@ -5,8 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../shared/errors.js';
 import { count } from '../../shared/text.js';
+import { projectRoot } from '../files/project-root.js';
 import { followDemo, prepareDemo } from './demo.js';
 import type { Stack } from './launch/stack.js';
+import { type DemoCommand, nextStepLines } from './next-steps.js';
 import { type DemoOptions, parseDemoOptions, UsageError, usage } from './options.js';
 import type { RehearsalOptions } from './rehearsal/inputs.js';
 import { summaryLines } from './summary.js';
@@ -23,12 +25,15 @@ interface Scenario {
 /**
  * Runs the demo in this process, using its standard streams and signals.
  *
+ * @param command how the user started it, for the suggestions at the end
  * @returns the exit code: 0 if every node was confirmed or the standard demo's dashboard was stopped, 1 if not, 2 for invalid arguments
  */
-export async function runDemo(args: readonly string[]): Promise<0 | 1 | 2> {
+export async function runDemo(args: readonly string[], command: DemoCommand): Promise<0 | 1 | 2> {
   const options = readOptions(args);
   if (typeof options === 'number') return options;
-  const scenario = options.rehearsal ? await rehearsalOf(options, options.rehearsal) : standardDemo(options);
+  const scenario = options.rehearsal
+    ? await rehearsalOf(options, options.rehearsal)
+    : standardDemo(options, command);
   if (typeof scenario === 'number') return scenario;
   const directory = mkdtempSync(join(tmpdir(), 'slipway-demo-'));
   const stack = await scenario.prepare(directory);
@@ -53,7 +58,7 @@ export async function runDemo(args: readonly string[]): Promise<0 | 1 | 2> {
   return 1;
 }
 
-function standardDemo(options: DemoOptions): Scenario {
+function standardDemo(options: DemoOptions, command: DemoCommand): Scenario {
   const { nodes, ui } = options;
   return {
     nodes: `${nodes} nodes`,
@@ -70,9 +75,23 @@ function standardDemo(options: DemoOptions): Scenario {
       const result = await followDemo(stack, nodes, process.stdout, stop);
       for (const line of summaryLines(result, readFileSync(stack.logFile('provisioner'), 'utf8')))
         printLine(line);
-      return result.progress.confirmed === nodes;
+      if (result.progress.confirmed !== nodes) return false;
+      if (stop.aborted) return true;
+      await showSampleNode(stack, stop);
+      printLine(['', ...nextStepLines(command, projectRoot(), process.cwd())].join('\n'));
+      return true;
     },
   };
+}
+
+/** A failure only prints a warning, because the exit code states whether the nodes were confirmed. */
+async function showSampleNode(stack: Stack, stop: AbortSignal): Promise<void> {
+  const { readSampleNode, sampleNodeLines } = await import('./sample-node.js');
+  try {
+    printLine(['', ...sampleNodeLines(await readSampleNode(stack, stop))].join('\n'));
+  } catch (error) {
+    if (!stop.aborted) process.stderr.write(`warning: cannot show a node's steps: ${messageOf(error)}\n`);
+  }
 }
 
 /** @returns the scenario, or the exit code after printing why the profiles cannot be rehearsed */

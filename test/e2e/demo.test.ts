@@ -7,6 +7,7 @@ import { parse } from 'yaml';
 import { builtFile } from '../../cli/demo/launch/programs.js';
 import { until } from '../../cli/demo/launch/until.js';
 import { projectRoot } from '../../cli/files/project-root.js';
+import { joinWords } from '../../shared/process/shell-words.js';
 import { processesWith } from '../support/e2e/processes.js';
 import { testHelper } from '../support/e2e/workspace.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
@@ -60,6 +61,32 @@ test('exits promptly with 1 and shows the reason and helper output if the helper
   expect(demo.output()).not.toContain('no progress');
   expect(demo.output()).toContain('0 of 10 nodes confirmed');
   expect(demo.output()).toMatch(/\d+ × HELPER_EXIT.*node-.*no licence/);
+  expect(demo.output()).not.toContain('try next');
+});
+
+test("shows the names of a helper's settings, but not their values", async () => {
+  const reply = {
+    configuration: { 'plugin.choria.server.provision': 'false', password: 'hunter2' },
+  };
+  const helper = joinWords(['echo', JSON.stringify(reply)]);
+  const demo = run(process.execPath, [builtFile('cli/main.js'), 'demo', '--nodes', '1', '--helper', helper]);
+  expect(await demo.exited, demo.output()).toBe(0);
+  expect(demo.output()).toMatch(/server\.conf +settings: .*password/);
+  expect(demo.output()).not.toContain('hunter2');
+  expect(demo.output()).toContain('slipway demo --ui');
+});
+
+test('with --insecure, shows only the steps that ran', async () => {
+  const demo = startDemo('--nodes', '1', '--insecure');
+  expect(await demo.exited, demo.output()).toBe(0);
+  const steps = demo.output().match(/^ {2}[A-Z_]+/gm);
+  expect(steps?.map((step) => step.trim())).toEqual([
+    'IDENTIFY',
+    'GET_INVENTORY',
+    'DECIDE',
+    'CONFIGURE',
+    'RESTART',
+  ]);
 });
 
 test("exits with 1 and shows the provisioner's error if the helper command is invalid", async () => {

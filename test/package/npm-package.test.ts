@@ -73,6 +73,8 @@ for (const { source, spec, tags } of [
     test('gives a project the command, the contracts and the generated code', async () => {
       const demo = await run(project, join(project, 'node_modules/.bin/slipway'), 'demo');
       expect(demo).toContain('25 of 25 nodes confirmed');
+      expect(demo).toContain('slipway demo --profiles node_modules/slipway/examples/site');
+      expect(demo).toContain('read node_modules/slipway/docs/tutorial.md');
       const imports = `
       require.resolve('slipway/proto/slipway/node/v1/node.proto');
       require.resolve('slipway/package.json');

@@ -12,7 +12,7 @@ export function defineDemo(demo: Command, _terminal: Terminal, args: readonly st
     .allowUnknownOption()
     .allowExcessArguments()
     .action(async () => {
-      const exitCode = await runDemo(args.slice(args.indexOf('demo') + 1));
+      const exitCode = await runDemo(args.slice(args.indexOf('demo') + 1), 'slipway demo');
       if (exitCode !== exitCodes.done) throw new SilentExitError(exitCode);
     });
 }
