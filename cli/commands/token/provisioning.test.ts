@@ -64,6 +64,12 @@ describe('slipway token provisioning', () => {
     expect(out).not.toContain(secret);
   });
 
+  test('says to add a new secret to the existing ones, in its result and its help', async () => {
+    const advice = /first line of the provisioner's\sexisting token_file.*new site, set token_file/s;
+    expect((await createToken()).out).toMatch(advice);
+    expect((await createToken('--help')).out).toMatch(advice);
+  });
+
   test('writes files with mode 0600 and generates a 256-bit secret', async () => {
     await createToken();
     for (const file of [token, `${token}.secret`]) expect(statSync(file).mode & 0o777).toBe(0o600);

@@ -81,7 +81,8 @@ export function addProvisioningCommand(token: Command, terminal: Terminal): void
 }
 
 const notes = `
-Without --secret-file, a new secret is written to FILE.secret. Set the provisioner's token_file to that path.
+Without --secret-file, a new secret is written to FILE.secret. Add it as the first line of the provisioner's
+existing token_file. On a new site, set token_file to that path instead.
 One input file may be "-" for standard input. The options from --url to --upgrades are for agents that also
 connect to Choria brokers; the mock node does not need them.
 
@@ -177,7 +178,10 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
     `${file}  the token, ${expiresAt === undefined ? 'no expiry' : `valid until ${formatUnixTime(expiresAt)}`}`,
     ...(newSecretFile === undefined
       ? []
-      : [`${newSecretFile}  the new secret; set the provisioner's token_file to this path`]),
+      : [
+          `${newSecretFile}  the new secret; add it as the first line of the provisioner's existing token_file,`,
+          '  or on a new site, set token_file to this path',
+        ]),
     ...publicKeyLines(signingKey.key),
     ...(pin === undefined ? [] : [`CA, SHA-256: ${pin.caSha256}`]),
     ...(options.identity ? [`valid only for: ${options.identity.join(', ')}`] : []),
