@@ -38,6 +38,7 @@ import {
 import { parseTimeout, wholeNumberParser } from '../options/parsers.js';
 import { type OperationName, operations } from '../presentation/describe/rollouts.js';
 import { briefColumns, RecordTable } from '../presentation/fleet/lines.js';
+import { reprovisionNote } from '../presentation/hosts/control.js';
 import { jsonDocument } from '../presentation/json/print.js';
 import { type ProgressTerminal, withNodeProgress } from '../presentation/text/progress.js';
 import type { View } from '../presentation/text/view.js';
@@ -277,6 +278,7 @@ async function roll(
   const pace = paceOf(flags, selected.length);
   const plan = `${name === 'shutdown' ? 'shut down' : name} ${count(selected.length, 'node')}`;
   const question = async () => ({ action: plan, site: await fetchSiteLabel(provisioner), details: pace });
+  if (name === 'reprovision' && flags.yes === undefined) terminal.err(reprovisionNote);
   if (flags.dryRun) {
     write(`Dry run: the command would ${describeQuestion(await question())}.\n`);
     if (operations[name].needsRuns) await warnAboutObstacle(provisioner, terminal, name === 'update');

@@ -23,7 +23,13 @@ import { addConnectionOptions, type ConnectionOptions } from '../../connection/o
 import { fetchSiteLabel } from '../../connection/site-label.js';
 import { parseSecretName } from '../../options/parsers.js';
 import type { OperationName } from '../../presentation/describe/rollouts.js';
-import { provisionLine, releaseLine, reprovisionLine, stopLine } from '../../presentation/hosts/control.js';
+import {
+  provisionLine,
+  releaseLine,
+  reprovisionLine,
+  reprovisionNote,
+  stopLine,
+} from '../../presentation/hosts/control.js';
 import { printJson } from '../../presentation/json/print.js';
 import {
   addRolloutOptions,
@@ -79,6 +85,8 @@ export function defineReprovision(command: Command, terminal: Terminal, args: re
       await warnAboutObstacle(connection, terminal);
       return accepted;
     });
+    // A script has already chosen its command, so the note would only fill its log.
+    if (terminal.ask !== undefined && options.yes === undefined) terminal.err(reprovisionNote);
     if (options.json === undefined) return terminal.out(`${reprovisionLine(identity, response)}\n`);
     await printJson(
       'slipway.provisioner.v1.ReprovisionHostResponse',

@@ -37,3 +37,27 @@ test.each([
     expect({ code, isSent, isWarned: err.includes('db-1 is frozen') }).toEqual(expected);
   },
 );
+
+test.each([
+  { argv: ['reprovision', 'db-1'], answer: 'n', code: 0, isExplained: true },
+  { argv: ['reprovision', 'db-1'], answer: undefined, code: 0, isExplained: false },
+  { argv: ['reprovision', 'db-1', '--yes'], answer: 'n', code: 0, isExplained: false },
+  { argv: ['reprovision', '--all'], answer: 'n', code: 1, isExplained: true },
+  { argv: ['reprovision', '--all', '--dry-run'], answer: undefined, code: 0, isExplained: true },
+  { argv: ['restart', '--all'], answer: 'n', code: 1, isExplained: false },
+])(
+  '$argv with the answer $answer explains provisioning mode: $isExplained',
+  async ({ argv, answer, ...expected }) => {
+    const records = [{ identity: 'db-1' }];
+    const { address } = await startFakeServices({
+      provisioner: {
+        reprovisionHost: answering(() => ReprovisionHostResponse.create()).handler,
+        getStatus: answering(() => GetStatusResponse.create({ ready: true })).handler,
+      },
+      fleet: { listNodeRecords: answering(() => ListNodeRecordsResponse.create({ records })).handler },
+    });
+    const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_PROVISIONER: address };
+    const { code, err } = await slipway(argv, { env, ...(answer && { answer }) });
+    expect({ code, isExplained: /until a run succeeds.*slipway update/s.test(err) }).toEqual(expected);
+  },
+);

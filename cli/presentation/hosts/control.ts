@@ -46,3 +46,8 @@ export function releaseLine(
   const run = runId === '' ? '' : `; its run ${printable(runId)} ended as ${enumName(Outcome, outcome)}`;
   return `${printable(identity)} is released; it was ${stateName(previousState)}${run}`;
 }
+
+/** Explains the risk of `slipway reprovision`, and names the safer command. */
+export const reprovisionNote =
+  'A reprovisioned node stays in provisioning mode until a run succeeds.\n' +
+  'To change an enrolled node\'s files in place, use "slipway update" instead.\n';
