@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -26,6 +27,34 @@ describe('slipway config check', () => {
     const { code, err } = await slipway(['config', 'check', 'provisioner', file(text)]);
     expect(code).toBe(0);
     expect(err).toMatch(/^warning: helper .*no-such-helper\.py.*; runs will fail until it can be started$/m);
+  });
+
+  test('warns about a secret in the file only if git would commit it', async () => {
+    const plain = `${insecure}discovery: [d:1]\nhelper: sh\n`;
+    const path = file(`${plain}token: s3cret\n`);
+    const env = { PATH: process.env.PATH ?? '' };
+    const git = (...args: string[]) =>
+      execFileSync('git', args, { cwd: join(path, '..'), env, stdio: 'pipe' });
+    const check = (...flags: string[]) =>
+      slipway(['config', 'check', 'provisioner', path, ...flags], { env });
+    const warning = /^warning: token: .* add it to \.gitignore/m;
+    const outside = await check('--json');
+    expect(outside.err).toBe('');
+
+    git('init');
+    expect(await check('--json')).toMatchObject({
+      code: 0,
+      out: outside.out,
+      err: expect.stringMatching(warning),
+    });
+    writeFileSync(join(path, '../.gitignore'), 'slipway.yaml\n');
+    expect((await check()).err).not.toMatch(warning);
+    git('add', '--force', path);
+    const { err } = await check();
+    expect(err).toMatch(warning);
+    expect(err).not.toContain('s3cret');
+    writeFileSync(path, plain);
+    expect((await check()).err).not.toContain('.gitignore');
   });
 
   test('warns about tracing variables that the start would ignore', async () => {

@@ -28,6 +28,8 @@ export interface CheckResult {
   readonly recommended: readonly RecommendedSetting[];
   /** The error as the service would print it. Empty if there are no problems. */
   readonly message: string;
+  /** The absolute path of the file, which may not exist. */
+  readonly path: string;
   /** The file, if it was found in the working directory's site. */
   readonly found: string | undefined;
 }
@@ -68,6 +70,7 @@ export async function checkConfiguration(
     problems: errors.flatMap((error) => error.problems),
     warnings,
     message: errors.map((error) => error.message).join('\n'),
+    path,
     found,
   };
 }

@@ -36,6 +36,9 @@ async function check(
   terminal: Terminal,
 ): Promise<void> {
   const checked = await checkConfiguration(service, file, terminal.env);
+  // Loaded late, because it imports the schemas of all services.
+  const { warnIfCommittable } = await import('./git-warning.js');
+  warnIfCommittable(service, checked.path, terminal);
   if (json) {
     const { problems, warnings } = checked;
     const recommended = checked.recommended.map(({ setting, value, reason }) => ({ setting, value, reason }));
