@@ -1,6 +1,6 @@
 // Defines and resolves the connection options: context, address, TLS files and timeout.
 
-import { type Command, Option } from 'commander';
+import { Command, Option } from 'commander';
 import type { ContextRestore } from '../../client/contexts.js';
 import {
   addressVariable,
@@ -58,6 +58,15 @@ export function addConnectionOptions(command: Command, peer: Peer, timeout: stri
         .default(durationMs(timeout), timeout),
     )
     .optionsGroup('Options:');
+}
+
+/** Returns the connection flags of both services, with discovery's address after the provisioner's. */
+export function connectionOptions(): Option[] {
+  const { options: discoveryOptions } = addConnectionOptions(new Command(), 'discovery');
+  const discoveryAddress = discoveryOptions.filter(({ long }) => long === '--discovery');
+  return addConnectionOptions(new Command(), 'provisioner').options.flatMap((option) =>
+    option.long === '--provisioner' ? [option, ...discoveryAddress] : [option],
+  );
 }
 
 /** @throws SettingsError naming the option, variable or context that is invalid or missing */

@@ -27,6 +27,10 @@ export const examples: Readonly<Record<string, readonly Example[]>> = {
   ],
   'user-data': [
     [
+      'Add a running server',
+      'slipway user-data --release release --name web-1.example.net --managed | ssh web-1.example.net sudo sh',
+    ],
+    [
       'Write cloud-init data for ten machines whose image has the agent',
       "slipway user-data --uses 10 --identity 'web-*' --managed --output web.yaml",
     ],

@@ -38,7 +38,7 @@ export function formatFullHelp(command: Command, { helpWidth = 80 }: Help): stri
 }
 
 /** Returns the command's default of --timeout, or undefined if it has no connection flags. */
-function defaultTimeoutOf(command: Command): string | undefined {
+export function defaultTimeoutOf(command: Command): string | undefined {
   const timeout = command.options.find(
     ({ long, helpGroupHeading }) => long === '--timeout' && helpGroupHeading === connectionHeading,
   );

@@ -1,7 +1,7 @@
 // The `slipway help` command. It prints only the connection flags, because help/request.ts rewrites its other forms.
 
-import { Command, type Help, type Option } from 'commander';
-import { addConnectionOptions } from '../../connection/options.js';
+import type { Command, Help } from 'commander';
+import { connectionOptions } from '../../connection/options.js';
 import type { Terminal } from '../../terminal.js';
 
 const topics = `
@@ -25,19 +25,10 @@ export function defineHelp(command: Command, terminal: Terminal): void {
 }
 
 function connectionHelp(help: Help): string {
-  const options = allConnectionOptions();
+  const options = connectionOptions();
   const width = Math.max(...options.map(({ flags }) => flags.length));
   const lines = options.map((option) =>
     help.formatItem(option.flags, width, help.optionDescription(option), help),
   );
   return `${introduction}\n\nConnection flags:\n${lines.join('\n')}\n\n${notes}\n`;
-}
-
-/** Returns the flags for the provisioner, with discovery's address after the provisioner's. */
-function allConnectionOptions(): Option[] {
-  const { options: discoveryOptions } = addConnectionOptions(new Command(), 'discovery');
-  const discoveryAddress = discoveryOptions.filter(({ long }) => long === '--discovery');
-  return addConnectionOptions(new Command(), 'provisioner').options.flatMap((option) =>
-    option.long === '--provisioner' ? [option, ...discoveryAddress] : [option],
-  );
 }

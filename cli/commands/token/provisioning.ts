@@ -86,7 +86,8 @@ existing token_file. On a new site, set token_file to that path instead.
 One input file may be "-" for standard input. The options from --url to --upgrades are for agents that also
 connect to Choria brokers; the mock node does not need them.
 
-In an --identity glob, * matches any text including dots, ? one character, and [0-9a] one of a set. Case is ignored.
+In an --identity glob, "*" matches any text including dots, "?" one character, and "[0-9a]" one of a set. Case is
+ignored.
 
 Keep the token private: it contains the secret, and its holder can take any name that is not bound to a node key.
 `;
