@@ -109,7 +109,13 @@ export async function createApp(
     );
   const storeProbe = new StoreProbe(stores.keyed, stores.database ? undefined : config.data_dir);
   const lineage = new StoredLineage(storeProbe.keyed, () => eventLog.status);
-  const copyGuard = new CopyGuard({ instance, lineage, clock, log });
+  const copyGuard = new CopyGuard({
+    instance,
+    lineage,
+    usesNodeKeys: config.node_keys !== 'off',
+    clock,
+    log,
+  });
   const webhooks = new Webhooks({
     settings: config.webhooks,
     site: config.site,

@@ -7,13 +7,13 @@ import { CopyGuard, type SendHeartbeat } from '../../services/provisioner/transp
 import { RpcError } from '../../shared/grpc/errors.js';
 import { FakeClock } from '../support/fakes/fake-clock.js';
 
-async function discovery(uptimeMs = 60_000) {
+async function discovery(uptimeMs = 60_000, usesNodeKeys = true) {
   const clock = new FakeClock();
   const provisioners = new LiveProvisioners(clock);
   await clock.advance(uptimeMs);
   const start = (instance: string, lineage: string[], send?: SendHeartbeat) => {
-    const log = { error: vi.fn() };
-    const guard = new CopyGuard({ instance, lineage: { current: lineage }, clock, log });
+    const log = { error: vi.fn(), warn: vi.fn() };
+    const guard = new CopyGuard({ instance, lineage: { current: lineage }, usesNodeKeys, clock, log });
     const connection = new AbortController();
     const admitted = vi.fn();
     void guard
@@ -122,4 +122,32 @@ test('a discovery service of an older release clears a copy, and an unreachable 
   expect(withNone.admitted.mock.calls).toEqual([['failed']]);
   expect(withNone.guard.holdsWebhooks).toBe(false);
   expect(await call).toMatchObject({ failure: { kind: 'NOT_SENT' } });
+});
+
+test.each([
+  { other: ['other'], usesNodeKeys: true, warnings: 1 },
+  { other: ['other'], usesNodeKeys: false, warnings: 0 },
+  { other: ['log'], usesNodeKeys: true, warnings: 0 },
+  { other: ['log', 'r1'], usesNodeKeys: true, warnings: 0 },
+])(
+  'logs $warnings warnings about a provisioner of the store $other, with node keys: $usesNodeKeys',
+  async ({ other, usesNodeKeys, warnings }) => {
+    const { clock, start } = await discovery(60_000, usesNodeKeys);
+    const { log } = start('own', ['log']);
+    start('10.0.0.2', other);
+    await clock.advance(120_000);
+    const warning = [{ event: 'discovery_shared', address: '10.0.0.2' }, expect.any(String)];
+    expect(log.warn.mock.calls).toEqual(Array(warnings).fill(warning));
+  },
+);
+
+test('does not warn about a predecessor with another store that stops soon after the start', async () => {
+  const { clock, start } = await discovery();
+  const predecessor = start('predecessor', ['lost']);
+  await clock.advance(60_000);
+  const { log } = start('own', ['log']);
+  await clock.advance(10_000);
+  predecessor.die();
+  await clock.advance(120_000);
+  expect(log.warn).not.toHaveBeenCalled();
 });

@@ -36,6 +36,11 @@ export function descendsFrom(lineage: Lineage, other: Lineage): boolean {
   return lineage.includes(other.at(-1) ?? '');
 }
 
+/** Returns true if the stores are the same, or have a common original. */
+export function areRelated(lineage: Lineage, other: Lineage): boolean {
+  return lineage.some((id) => other.includes(id));
+}
+
 /**
  * Returns true if `own` is a copy that must leave the nodes to `other`. Of two copies of one original, the one that started
  * first keeps them. Members of one cluster have the same lineage.
@@ -43,6 +48,5 @@ export function descendsFrom(lineage: Lineage, other: Lineage): boolean {
 export function mustYield(own: Heartbeat, other: Heartbeat): boolean {
   if (descendsFrom(other.lineage, own.lineage)) return false;
   if (descendsFrom(own.lineage, other.lineage)) return true;
-  const isRelated = own.lineage.some((id) => other.lineage.includes(id));
-  return isRelated && other.startedAt <= own.startedAt;
+  return areRelated(own.lineage, other.lineage) && other.startedAt <= own.startedAt;
 }

@@ -14,7 +14,7 @@ import {
   type LiveProvisioner,
 } from '../../../../shared/model/heartbeat.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import { descendsFrom, type Lineage, mustYield, restoresIn } from '../../model/lineage.js';
+import { areRelated, descendsFrom, type Lineage, mustYield, restoresIn } from '../../model/lineage.js';
 import { NodeCallError } from '../../model/node-agent.js';
 
 export interface CopyGuardOptions {
@@ -22,7 +22,9 @@ export interface CopyGuardOptions {
   readonly instance: string;
   readonly lineage: { readonly current: Lineage };
   readonly clock: Clock;
-  readonly log: Pick<Logger, 'error'>;
+  /** Without node keys, independent provisioners may share a discovery service, each for its own components. */
+  readonly usesNodeKeys: boolean;
+  readonly log: Pick<Logger, 'error' | 'warn'>;
 }
 
 export type SendHeartbeat = (heartbeat: Heartbeat) => Promise<HeartbeatReply>;
@@ -33,6 +35,8 @@ interface Check {
   state: 'UNANSWERED' | 'CHECKING' | 'CLEAR';
   /** Each rival's heartbeat number in the previous reply. Only a higher number shows that the rival is alive. */
   sequences: ReadonlyMap<string, number>;
+  /** The first heartbeat number seen from each listed provisioner that has an unrelated store. */
+  unrelated: ReadonlyMap<string, number>;
   isAdmitted: boolean;
 }
 
@@ -40,6 +44,8 @@ const intervalMs = { checking: 500, clear: 2_000 } as const;
 /** A provisioner retries a lost connection to discovery within this time. */
 const reconnectMs = 5_500;
 const pollMs = 100;
+/** About 30 s. The members of a cluster differ briefly when their database is replaced. */
+const heartbeatsBeforeWarning = 15;
 
 export class CopyGuard {
   readonly #options: CopyGuardOptions;
@@ -50,6 +56,7 @@ export class CopyGuard {
   readonly #checks = new Set<Check>();
   /** True once all connections have been clear at one time. */
   #wasCleared = false;
+  #hasWarned = false;
 
   constructor(options: CopyGuardOptions) {
     this.#options = options;
@@ -96,6 +103,7 @@ export class CopyGuard {
     const check: Check = {
       state: this.#isRestored ? 'UNANSWERED' : 'CLEAR',
       sequences: new Map(),
+      unrelated: new Map(),
       isAdmitted: false,
     };
     this.#checks.add(check);
@@ -169,6 +177,21 @@ export class CopyGuard {
     const mayLackOriginal = !this.#wasCleared && check.state !== 'CLEAR' && uptimeMs < reconnectMs;
     check.state = rivals.length > 0 || mayLackOriginal ? 'CHECKING' : 'CLEAR';
     check.sequences = new Map(rivals.map(({ provisioner, sequence }) => [provisioner, sequence]));
+    if (this.#options.usesNodeKeys && !this.#hasWarned) this.#warnIfShared(check, own, others);
+  }
+
+  #warnIfShared(check: Check, own: Heartbeat, others: readonly LiveProvisioner[]): void {
+    const unrelated = others.filter(({ lineage }) => !areRelated(own.lineage, lineage));
+    const firstOf = ({ provisioner, sequence }: LiveProvisioner) =>
+      check.unrelated.get(provisioner) ?? sequence;
+    check.unrelated = new Map(unrelated.map((other) => [other.provisioner, firstOf(other)]));
+    const alive = unrelated.find((other) => other.sequence - firstOf(other) >= heartbeatsBeforeWarning);
+    if (alive === undefined) return;
+    this.#hasWarned = true;
+    this.#options.log.warn(
+      { event: 'discovery_shared', address: alive.address },
+      `a provisioner with another store, at ${alive.address}, uses the same discovery service, so the two can interrupt each other; stop one, or make them members of one cluster`,
+    );
   }
 
   #halt(own: Heartbeat, { address, lineage }: LiveProvisioner): void {
