@@ -28,9 +28,6 @@ const expiryVerbs: Readonly<Record<string, string>> = {
   tls_certificate_expired: 'expired',
 };
 
-const renewalAdvice =
-  'get a new access file from "slipway operator add NAME" on the site\'s host, and load it with "slipway context import FILE". The site\'s own certificates need "slipway certs renew"';
-
 const optionOf = { cert: 'tlsCert', key: 'tlsKey', ca: 'tlsCa' } as const;
 
 /** @throws SettingsError naming each option whose file cannot be used */
@@ -63,10 +60,18 @@ export async function openIdentity(
 
 /** Returns the text of a log call. A service's log has the file and the date as fields, which a warning must spell out. */
 function describeLogLine(args: readonly unknown[]): string {
-  const { event, certificate, expires } = (args[0] ?? {}) as Readonly<Record<string, string | undefined>>;
+  const { event, certificate, subject, expires } = (args[0] ?? {}) as Readonly<
+    Record<string, string | undefined>
+  >;
   const verb = expiryVerbs[event ?? ''];
   if (verb === undefined) return args.filter((arg) => typeof arg === 'string').join(' ');
-  return `the TLS certificate ${certificate} ${verb} at ${expires}; ${renewalAdvice}`;
+  return `the TLS certificate ${certificate} ${verb} at ${expires}; ${renewalAdvice(subject ?? '')}`;
+}
+
+/** The command names the holder only if the name is safe to paste: it needs no quotes, and cannot pass for a flag. */
+function renewalAdvice(subject: string): string {
+  const name = /^CN=(\w[\w.-]*)$/m.exec(subject)?.[1] ?? 'NAME';
+  return `get a new access file from "slipway operator add ${name}" on the site's host, and load it with "slipway context import FILE". The site's own certificates need "slipway certs renew"`;
 }
 
 async function reload(files: TlsFiles, signal: AbortSignal): Promise<void> {

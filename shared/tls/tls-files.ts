@@ -1,5 +1,6 @@
 // Loads a service's certificate, key and CA, and reloads them when they change without dropping connections.
 
+import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../async/clock.js';
 import { ConfigError, type Problem } from '../config-error.js';
 import { messageOf } from '../errors.js';
@@ -160,14 +161,15 @@ export class TlsFiles extends FilePoller {
   }
 
   #logValidityChange(): void {
-    const { validFrom, expiresAt } = this.#material;
+    const { validFrom, expiresAt, certificatePem } = this.#material;
     const now = this.#options.clock.now();
     const warnAt = validFrom + (expiresAt - validFrom) * expiryWarningFraction;
     const validity = now > expiresAt ? 'EXPIRED' : now > warnAt ? 'EXPIRING' : 'VALID';
     if (validity === this.#validity) return;
     this.#validity = validity;
     if (validity === 'VALID') return;
-    const fields = { certificate: this.#paths.cert, expires: new Date(expiresAt).toISOString() };
+    const { subject } = new X509Certificate(certificatePem);
+    const fields = { certificate: this.#paths.cert, subject, expires: new Date(expiresAt).toISOString() };
     if (validity === 'EXPIRING')
       this.#options.log.warn(
         { event: 'tls_certificate_expiring', ...fields },

@@ -74,7 +74,9 @@ test('the site and the holder see an expiry, until the holder uses a renewed cer
   expect(await problems()).toEqual([]);
   const date = daysAgo(-15).toISOString().slice(0, 10);
   const { err } = await old.run('operator', 'list');
-  expect(err.match(/expires at (.{10}).*slipway operator add/g)).toEqual([expect.stringContaining(date)]);
+  expect(err.match(/expires at (.{10}).*"slipway operator add ci"/g)).toEqual([
+    expect.stringContaining(date),
+  ]);
   const renewed = await add('ci');
   expect(await problems()).toMatchObject([
     {
