@@ -1,4 +1,4 @@
-// The entry point of `import ... from 'slipway'`.
+// The entry point of `import ... from 'slipway'`, and of the package slipway-client.
 
 export type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discovery/v1/refusals.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/authorities.js';

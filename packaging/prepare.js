@@ -16,7 +16,7 @@ function npm(...args) {
 }
 
 /**
- * Works around a bug in `npm install --global GIT_URL`; see docs/decisions/packaging.md. npm's nested install
+ * Works around a bug in `npm install --global GIT_URL`; see development/decisions/packaging.md. npm's nested install
  * replaces the destination with a link to its temporary clone, which would dangle after the install.
  */
 function removeLinkToTemporaryClone() {

@@ -1,5 +1,5 @@
 # A Slipway site with three mock nodes, for testing the inventory service. Its containers share one volume and so all
-# keys, which suits only tests. See docs/guides/test-with-compose.md.
+# keys, which suits only tests. See docs/guides/integrate.md#test-with-compose.
 
 x-slipway: &slipway
   image: slipway-cli

@@ -7,7 +7,7 @@ umask 022
 
 usage='usage: npm run release -- [--out DIR]
 
-Builds the npm package, the agent packages, the Helm chart, a bill of materials and SHA256SUMS from the current
+Builds the two npm packages, the agent packages, the Helm chart, a bill of materials and SHA256SUMS from the current
 commit, and prints their paths. DIR must be empty or missing. Default: release'
 
 fail() {
@@ -59,6 +59,7 @@ echo "Building Slipway $version from commit $commit" >&2
 npm ci --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error >&2
 # The prepare script compiles dist/, so it must run even if the user's npm settings turn scripts off.
 npm pack --ignore-scripts=false --loglevel=error --pack-destination "$files" >/dev/null
+npm run --silent package:client -- --out "$files" >/dev/null
 npm run --silent package -- --pinned-node --out "$files" >/dev/null
 # A chart without dependencies is a plain archive of its directory.
 tar -czf "$files/slipway-chart-$version.tgz" --owner=0 --group=0 --transform 's/^helm/slipway/' -C deploy helm

@@ -1,11 +1,12 @@
-// Checks the exported client in a project that has installed the package.
+// Checks the exported client in a project that has installed slipway or slipway-client.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished } from 'vitest';
+import { builtFile } from '../../cli/demo/launch/programs.js';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { connect } from '../../client/index.js';
 import { operatorEnvironment, untilConfirmed } from '../support/e2e/fleet-command.js';
@@ -13,27 +14,30 @@ import { prepareStack } from '../support/e2e/workspace.js';
 
 export type Run = (cwd: string, program: string, ...args: string[]) => Promise<string>;
 
-const nodes = 200;
-
 /** Imports the client with a loader hook that records every module, and rejects service code and native code. */
-export async function expectLightImport(project: string, run: Run): Promise<void> {
+export async function expectLightImport(project: string, run: Run, packageName: string): Promise<void> {
   const hook = `import { writeSync } from 'node:fs';
     export function load(url, context, next) { writeSync(1, url + '\\n'); return next(url, context); }`;
   const script = `import { createRequire, register } from 'node:module';
     register('data:text/javascript,' + encodeURIComponent(${JSON.stringify(hook)}));
-    await import('slipway');
+    await import('${packageName}');
     console.log(Object.keys(createRequire(import.meta.url).cache).join('\\n'));`;
   writeFileSync(join(project, 'import.mjs'), script);
   const modules = (await run(project, process.execPath, '--no-deprecation', 'import.mjs')).split('\n');
-  expect(modules).toContainEqual(expect.stringContaining('/slipway/dist/client/connect.js'));
+  expect(modules).toContainEqual(expect.stringContaining(`/${packageName}/dist/client/connect.js`));
   expect(
     modules.filter((url) => /\.node$|\/dist\/(services|cli)\/|\/node_modules\/(lmdb|pg|pino)\//.test(url)),
   ).toEqual([]);
 }
 
 /** Compiles consumer/subscriber.ts, and runs it while the provisioner and the subscriber itself are killed. */
-export async function expectEveryEvent(project: string, run: Run): Promise<void> {
-  copyFileSync(join(projectRoot(), 'test/package/consumer/subscriber.ts'), join(project, 'subscriber.mts'));
+export async function expectEveryEvent(
+  project: string,
+  run: Run,
+  { packageName, nodes }: { packageName: string; nodes: number },
+): Promise<void> {
+  const source = readFileSync(join(projectRoot(), 'test/package/consumer/subscriber.ts'), 'utf8');
+  writeFileSync(join(project, 'subscriber.mts'), source.replace("from 'slipway'", `from '${packageName}'`));
   const compilerOptions = {
     strict: true,
     skipLibCheck: false,
@@ -53,7 +57,8 @@ export async function expectEveryEvent(project: string, run: Run): Promise<void>
   const env = operatorEnvironment(stack);
   await run(
     project,
-    join(project, 'node_modules/.bin/slipway'),
+    process.execPath,
+    builtFile('cli/main.js'),
     ...[
       'context',
       'add',

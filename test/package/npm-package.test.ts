@@ -1,10 +1,11 @@
-// Installs the npm package outside the checkout, as users do. It tests HEAD, so commit your changes first.
+// Installs the npm packages outside the checkout, as users do. It tests HEAD, so commit your changes first.
 
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { projectRoot } from '../../cli/files/project-root.js';
 import { cloneAt, releaseTarball } from '../support/release-folder.js';
 import { run } from '../support/user-shell.js';
 import { lacks } from './agent-build.js';
@@ -31,6 +32,13 @@ async function pack(...flags: string[]): Promise<{ tarball: string; files: strin
 
 async function tarball(): Promise<string> {
   return lacks('dpkg-deb', 'rpmbuild') ? (await pack()).tarball : releaseTarball();
+}
+
+async function clientTarball(): Promise<string> {
+  if (!lacks('dpkg-deb', 'rpmbuild')) return releaseTarball('slipway-client');
+  return (
+    await run(projectRoot(), 'npm', 'run', '--silent', 'package:client', '--', '--out', workspace)
+  ).trim();
 }
 
 let packedFiles: string[];
@@ -90,11 +98,11 @@ for (const { source, spec, tags } of [
     test('provisions a real agent', () => expectProvisionedAgent(join(project, 'node_modules/.bin/slipway')));
 
     test('exports a client that loads no native module and no service code', () =>
-      expectLightImport(project, run));
+      expectLightImport(project, run, 'slipway'));
 
     if (source === 'the tarball')
       test('lets a strict TypeScript program receive every event across kills', { tags: 'extended' }, () =>
-        expectEveryEvent(project, run),
+        expectEveryEvent(project, run, { packageName: 'slipway', nodes: 200 }),
       );
 
     test('gives a global command with --global', { tags: 'extended' }, async () => {
@@ -103,3 +111,28 @@ for (const { source, spec, tags } of [
       expect(await run(workspace, join(prefix, 'bin/slipway'), 'demo')).toContain('25 of 25 nodes confirmed');
     });
   });
+
+describe('installing only the client', () => {
+  let project: string;
+
+  beforeAll(async () => {
+    project = mkdtempSync(join(workspace, 'project-'));
+    writeFileSync(join(project, 'package.json'), '{}');
+    await run(project, 'npm', 'install', await clientTarball());
+  });
+
+  test('brings no native code and no library of the services', async () => {
+    const files = readdirSync(join(project, 'node_modules'), { recursive: true, encoding: 'utf8' });
+    expect(files.filter((path) => /\.node$|^(slipway|lmdb|pg|pino|zod)$/.test(path))).toEqual([]);
+    await expectLightImport(project, run, 'slipway-client');
+  });
+
+  test('gives a project the contracts', async () => {
+    const script = "require.resolve('slipway-client/proto/slipway/provisioner/v1/events.proto')";
+    const path = await run(project, process.execPath, '--print', script);
+    expect(readFileSync(path.trim(), 'utf8')).toContain('service ProvisioningEventService');
+  });
+
+  test('lets a strict TypeScript program receive every event across kills', () =>
+    expectEveryEvent(project, run, { packageName: 'slipway-client', nodes: 10 }));
+});

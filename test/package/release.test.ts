@@ -40,6 +40,7 @@ describe.skipIf(lacksTools)('the release folder (needs rpmbuild)', () => {
       `slipway-agent_${version}_amd64.deb`,
       `slipway-agent_${version}_arm64.deb`,
       `slipway-chart-${version}.tgz`,
+      `slipway-client-${version}.tgz`,
     ];
     expect(verifiedFiles(folder).toSorted()).toEqual(expected);
     expect(readdirSync(folder).toSorted()).toEqual(['SHA256SUMS', ...expected]);
@@ -48,8 +49,28 @@ describe.skipIf(lacksTools)('the release folder (needs rpmbuild)', () => {
   test('has the build and the manual in its npm package, and no untracked file', async () => {
     const files = (await run(folder, 'tar', '-tzf', `slipway-${version}.tgz`)).split('\n');
     expect(files).toEqual(expect.arrayContaining(['package/dist/cli/main.js', 'package/docs/tutorial.md']));
+    expect(files).toContain('package/development/mock-node.md');
     expect(files).not.toContain(`package/${untrackedPage}`);
     expect(files.filter((path) => /^package\/(dist\/)?test\/|\.test\.|\.node$/.test(path))).toEqual([]);
+  });
+
+  test('has a client package with the contracts, the pinned dependencies and no scripts', async () => {
+    const archive = `slipway-client-${version}.tgz`;
+    const files = (await run(folder, 'tar', '-tzf', archive)).trim().split('\n');
+    const protos = (await run(projectRoot(), 'git', 'ls-files', 'proto/*.proto')).trim().split('\n');
+    const others = ['LICENSE', 'README.md', 'package.json', 'proto/descriptors.binpb'];
+    const compiled = /^package\/dist\/(client|shared)\/.*\.(js|d\.ts)$/;
+    expect(files.filter((path) => !compiled.test(path)).toSorted()).toEqual(
+      [...others, ...protos].map((path) => `package/${path}`).toSorted(),
+    );
+
+    const manifest = JSON.parse(await run(folder, 'tar', '-xzOf', archive, 'package/package.json'));
+    expect(manifest).toMatchObject({ name: 'slipway-client', version });
+    expect(manifest).not.toHaveProperty('scripts');
+    expect(Object.keys(manifest.dependencies)).toEqual(['@bufbuild/protobuf', '@grpc/grpc-js', 'ipaddr.js']);
+    // The bill of materials lists the project's dependencies, and therefore these.
+    const project = JSON.parse(readFileSync(join(projectRoot(), 'package.json'), 'utf8'));
+    expect(project.dependencies).toMatchObject(manifest.dependencies);
   });
 
   test('has a complete build, which a clone reuses without a compiler', async () => {

@@ -38,9 +38,9 @@ export async function releaseFolder(): Promise<string> {
   return folder;
 }
 
-/** Returns the path of the npm package in {@link releaseFolder}. */
-export async function releaseTarball(): Promise<string> {
-  return join(await releaseFolder(), `slipway-${productVersion()}.tgz`);
+/** Returns the path of an npm package in {@link releaseFolder}. */
+export async function releaseTarball(name: 'slipway' | 'slipway-client' = 'slipway'): Promise<string> {
+  return join(await releaseFolder(), `${name}-${productVersion()}.tgz`);
 }
 
 /** Extracts the npm package's dist/ into a checkout. */

@@ -1,0 +1,95 @@
+// Entry point of `npm run package:client`: packs the compiled client and the contracts as the npm package slipway-client.
+
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join, relative, resolve } from 'node:path';
+import { Command } from 'commander';
+import { build } from 'esbuild';
+
+const main = 'dist/client/index.js';
+const types = 'dist/client/index.d.ts';
+
+const options = new Command('npm run package:client --')
+  .description('Builds the npm package slipway-client, and prints its path.')
+  .option('--out <DIR>', 'the output directory', '.')
+  .parse()
+  .opts<{ out: string }>();
+
+// npm runs scripts in the project's root, and saves the user's directory in INIT_CWD.
+const out = resolve(process.env.INIT_CWD ?? '.', options.out);
+const staging = mkdtempSync(join(tmpdir(), 'slipway-client-'));
+
+try {
+  const { modules, packages } = await traceImports();
+  // The files keep their paths, because the client finds proto/descriptors.binpb relative to its own location.
+  for (const path of [...modules, ...declarations(), ...contracts(), 'LICENSE'])
+    cpSync(path, join(staging, path));
+  cpSync('packaging/client/README.md', join(staging, 'README.md'));
+  writeFileSync(join(staging, 'package.json'), `${JSON.stringify(manifest(packages), undefined, 2)}\n`);
+  mkdirSync(out, { recursive: true });
+  const file = output('npm', ['pack', '--loglevel=error', '--pack-destination', out, staging]);
+  process.stdout.write(`${join(out, file)}\n`);
+} finally {
+  rmSync(staging, { recursive: true, force: true });
+}
+
+/** Returns the compiled modules that the client loads, and the names of the npm packages that they import. */
+async function traceImports(): Promise<{ modules: string[]; packages: string[] }> {
+  const { metafile } = await build({
+    entryPoints: [main],
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    packages: 'external',
+    write: false,
+    metafile: true,
+  });
+  const packages = Object.values(metafile.inputs)
+    .flatMap(({ imports }) => imports)
+    .filter(({ external, path }) => external && !isBuiltin(path))
+    .map(({ path }) => path.replace(/^((@[^/]+\/)?[^/]+).*/, '$1'));
+  return { modules: Object.keys(metafile.inputs), packages: [...new Set(packages)].toSorted() };
+}
+
+/** Returns the declaration files that the client's types need. */
+function declarations(): string[] {
+  const files = output('tsc', ['--ignoreConfig', '--listFilesOnly', '--module', 'nodenext', types]).split(
+    '\n',
+  );
+  return files.map((path) => relative('.', path)).filter((path) => path.startsWith('dist/'));
+}
+
+function contracts(): string[] {
+  const files = readdirSync('proto', { recursive: true, encoding: 'utf8' });
+  return [...files.filter((path) => path.endsWith('.proto')), 'descriptors.binpb'].map((path) =>
+    join('proto', path),
+  );
+}
+
+/** @throws Error if one of the packages is not a dependency of the project */
+function manifest(packages: readonly string[]): object {
+  const { version, license, type, engines, dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const missing = packages.filter((name) => dependencies[name] === undefined);
+  if (missing.length > 0)
+    throw new Error(
+      `the client imports ${missing.join(', ')}, which "dependencies" in package.json must list`,
+    );
+  return {
+    name: 'slipway-client',
+    version,
+    description: "The typed client and the gRPC contracts of Slipway's provisioner.",
+    license,
+    type,
+    main,
+    types,
+    exports: { '.': `./${main}`, './proto/*': './proto/*', './package.json': './package.json' },
+    engines,
+    dependencies: Object.fromEntries(packages.map((name) => [name, dependencies[name]])),
+  };
+}
+
+function output(program: string, args: readonly string[]): string {
+  return execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] }).trim();
+}
