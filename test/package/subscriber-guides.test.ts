@@ -86,7 +86,9 @@ test('the Python subscriber follows the fleet, recovers from gaps, and ends when
 
 test.skipIf(!hasGrpcurl)("the guide's grpcurl commands list the nodes and print confirmations", async () => {
   const { shell, startNode } = await openSite();
-  const [grant = '', list = '', watch = ''] = shellBlocks('docs/guides/subscribe-to-events.md');
+  const blocks = shellBlocks('docs/guides/integrate.md');
+  const [grant = ''] = blocks;
+  const [list = '', watch = ''] = blocks.filter((block) => block.includes('grpcurl'));
   const watcher = shell(grant, list, watch);
   await expect.poll(watcher.output).toMatch(/NodeSummary is a message.*"position".*"bookmark"/s);
   startNode();
