@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { sha256 } from './checksums.js';
 import { inspectRuntime, PackagingError, type Runtime } from './runtime.js';
 
-/** The hashes are those of bin/node, by Node.js's name for the architecture. See docs/decisions/packaging.md. */
+/** The hashes are those of bin/node, by Node.js's name for the architecture. See development/decisions/packaging.md. */
 export const pinnedNode = {
   version: '24.24.0',
   sha256: {

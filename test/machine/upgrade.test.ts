@@ -108,7 +108,8 @@ test('user data from before the upgrade still enrols a machine', async () => {
 test('a managed node upgrades its agent from its profile, and keeps its files', async () => {
   const files = await deliveredFiles();
   const checksums = parseChecksums(readFileSync(join(release, 'SHA256SUMS'), 'utf8'));
-  const addition = parse(guide('agent_release:').replaceAll('https://files.slipway.test', releaseUrl));
+  const parts = blocksOf(projectRoot(), 'docs/guides/change-the-fleet.md')('parts:');
+  const addition = parse(parts.replaceAll('https://files.slipway.test', releaseUrl)).parts.agent;
   for (const archive of [addition.agent_release.amd64, addition.agent_release.arm64])
     archive.sha256 = checksums.find(({ path }) => archive.url.endsWith(path))?.sha256;
   const profiles = parse(await site.run(`cat ${profilesFile}`));

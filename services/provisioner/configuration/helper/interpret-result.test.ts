@@ -47,7 +47,7 @@ test('invalid UTF-8 bytes become replacement characters', () => {
   expect(interpretHelperResult({ end, stdout, stderr: '', timeoutMs: 1 }).msg).toBe('\ufffd\ufffd');
 });
 
-const hint = 'helper_mode: persistent needs a program that answers line by line';
+const hint = 'helper_mode: persistent needs a program that answers line by line, and flushes each answer';
 
 test('parses the answer of a persistent helper like exec output', () => {
   const answered = { kind: 'ANSWERED' } as const;

@@ -60,7 +60,7 @@ function timedOut(timeoutMs: number, answered: number | undefined): string {
 }
 
 /** A persistent helper that never answers was most likely written for exec mode. */
-const hint = 'helper_mode: persistent needs a program that answers line by line';
+const hint = 'helper_mode: persistent needs a program that answers line by line, and flushes each answer';
 
 function unanswered({ cause, answered }: ProgramEnd & { kind: 'UNANSWERED' }, bytes: number): string {
   const message = `the helper ${describeEnd(cause)} ${bytes === 0 ? 'before it answered' : 'in the middle of its answer'}`;
