@@ -13,7 +13,7 @@ export const connectionHeading = 'Connection:';
 export const usualTimeout = '10s';
 
 const shortFooter = `Run "slipway help COMMAND" for a command's flags and examples.
-Run "slipway help --all" for all commands, such as demo, update and events.
+Run "slipway help --all" for all commands, such as update, demo and version.
 `;
 
 const fullFooter = `Run "slipway help COMMAND" for a command's flags and examples, and

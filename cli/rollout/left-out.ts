@@ -50,6 +50,8 @@ export function leftOutReasons(leftOut: LeftOutCounts): string[] {
 export function leftOutText(leftOut: LeftOutCounts): string {
   const lines = leftOutReasons(leftOut).map((reason) => `Left out ${reason}.\n`);
   if (leftOut.modified > 0) lines.push('slipway plan lists the edits, and how to restore the files.\n');
+  if (leftOut.unconfirmed > 0)
+    lines.push('A machine that waits receives the current profiles in its next run.\n');
   return lines.join('');
 }
 

@@ -37,7 +37,7 @@ Commands:
 
 Options:
   --config FILE       YAML configuration; default: SLIPWAY_CONFIG, then /etc/slipway/agent.yaml
-  --timeout DURATION  How long wait waits, apart from an activation; default: ${defaultWait}
+  --timeout DURATION  The time limit of wait, excluding an activation; default: ${defaultWait}
   --version           Print the version
   -h, --help          Print this help
 

@@ -521,7 +521,7 @@ export const causes = {
   },
   FROZEN: {
     meaning: 'its profile freezes it',
-    remedy: step('EDIT_PROFILES', 'To update the node again, revert the edit that deferred it'),
+    remedy: step('EDIT_PROFILES', 'To unfreeze the node, remove the defer that matches it from the profiles'),
     rollout: 'SKIP',
     isWithdrawn: true,
   },

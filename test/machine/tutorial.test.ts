@@ -50,7 +50,7 @@ test('one line through sshd configures a running server, and a second run change
       'systemctl show -p InvocationID slipway-agent; sha256sum /etc/slipway/provisioning.jwt /etc/nginx/tls/*',
     );
   const before = await state();
-  expect(await attempt(join)).toMatch(/nothing was changed.*is configured.*exit code 0$/s);
+  expect(await attempt(join)).toMatch(/were not changed.*is configured.*exit code 0$/s);
   expect(await state()).toBe(before);
 });
 
@@ -212,6 +212,7 @@ test('the line reports an approval, a refusal, a failed hook and a name that is 
   timeout: 900_000,
 }, async () => {
   const second = server('web-2');
+  await site.writeFile('/labels.yaml', 'labels: { rack: r1 }');
   await rent(second);
   const joinAs = (name: string, flags = '') =>
     attempt(
@@ -231,7 +232,12 @@ test('the line reports an approval, a refusal, a failed hook and a name that is 
   const output = await joinAs('web-2', '--require-approval');
   expect(output).toMatch(/waits for approval.*exit code 0$/s);
   await site.run(/slipway identity approve .*/.exec(output)?.[0] ?? 'false');
-  expect(await second.run('slipway agent wait')).toContain('web-2.slipway.test is configured');
+  await second.waitFor('slipway agent wait | grep "web-2.slipway.test is configured"');
+
+  const refusal = await joinAs('web-2', '--agent-config /labels.yaml');
+  expect(refusal).toMatch(/with other settings.*exit code 1$/s);
+  await second.run(/systemctl stop .*/.exec(refusal)?.[0] ?? 'false');
+  expect(await joinAs('web-2', '--agent-config /labels.yaml')).toMatch(/is configured.*exit code 0$/s);
   await site.run('for name in web-2 web-9; do slipway identity retire $name.slipway.test --yes; done');
 });
 

@@ -48,7 +48,6 @@ export async function newMachine() {
       .replaceAll('/etc/slipway', at('etc'))
       .replaceAll('/usr/local', at('local'))
       .replaceAll('/run/systemd/system', at('systemd'))
-      .replaceAll('/var/lib/slipway-agent', at('state'))
       .replaceAll('/dev/console', at('console'));
   }
 

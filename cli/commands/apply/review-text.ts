@@ -64,11 +64,13 @@ function siteLine({ status, addresses, contextName }: Review): string {
   return printable(`Site ${status.site} at ${addresses.join(', ')}${context}`);
 }
 
-function headlines({ proposal, status }: Review): string[] {
+function headlines(review: Review): string[] {
+  const { proposal, status } = review;
   const { id, currentId } = proposal.response;
   const { commit, set } = proposal.candidate;
   if (!proposal.publishes) {
-    const note = set.secrets.size > 0 ? ['A changed secret needs no new revision, only an update.'] : [];
+    const mayHaveNewSecret = set.secrets.size > 0 && selectedPlans(review).length > 0;
+    const note = mayHaveNewSecret ? ['A changed secret needs no new revision, only an update.'] : [];
     return [`Revision ${shortRevision(id)} is already current.`, ...note];
   }
   const name = `Revision ${shortRevision(id)}${commit && ` (commit ${printable(shortCommit(commit))})`}`;

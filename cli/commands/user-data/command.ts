@@ -110,7 +110,8 @@ async function printUserData(options: Options, source: TokenSource, terminal: Te
 
 function waitSecondsOf({ wait, release }: Options): number | undefined {
   if (typeof wait === 'number') return wait;
-  return (wait ?? release !== undefined) ? defaultWaitSeconds : undefined;
+  const waitsByDefault = release !== undefined;
+  return (wait ?? waitsByDefault) ? defaultWaitSeconds : undefined;
 }
 
 /** The agent starts only after cloud-init, so a cloud-config document cannot wait for it. */

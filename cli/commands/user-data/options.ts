@@ -1,3 +1,5 @@
+// Defines the flags of `slipway user-data`.
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import { joinRuleNamePattern, joinRuleNameRule } from '../../../shared/trust/join.js';
@@ -68,7 +70,7 @@ export function addUserDataOptions(command: Command): void {
     )
     .option(
       '--wait [DURATION]',
-      "make the script wait for the node's result, for 2m or up to 1d (default with --release)",
+      "make the script wait for the node's result, for at most 1d (default: 2m, and on with --release)",
       parseWaitTime,
     )
     .option('--no-wait', 'end the script when the agent has started')

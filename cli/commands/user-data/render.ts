@@ -3,7 +3,6 @@
 import { Document, Scalar, visit } from 'yaml';
 import { userDataNotice } from '../../options/token.js';
 import { type Installation, type Setup, script } from './script.js';
-import { withPackage } from './script-carried.js';
 
 type UserData = Installation & Setup;
 
@@ -34,6 +33,5 @@ function cloudConfig(data: UserData): string {
 }
 
 function shellScript(data: UserData): string {
-  const commands = script(data, data);
-  return `#!/bin/sh\n${userDataNotice}\n${data.carried ? withPackage(commands, data.carried) : commands}`;
+  return `#!/bin/sh\n${userDataNotice}\n${script(data, data)}`;
 }

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,9 +14,9 @@ const packages = {
   'slipway-agent-1.2.3-1.aarch64.rpm': randomBytes(10),
 };
 
-function releaseFolder(): string {
+function releaseFolder(files: Record<string, Buffer> = packages): string {
   const folder = testFolder();
-  const sums = Object.entries(packages).map(([name, content]) => {
+  const sums = Object.entries(files).map(([name, content]) => {
     writeFileSync(join(folder, name), content);
     return `${createHash('sha256').update(content).digest('hex')}  ${name}\n`;
   });
@@ -146,10 +147,56 @@ test.each([
   const result = await server.pipe(await server.script(...flags));
   expect(result).toMatchObject({
     failed,
-    stderr: expect.stringMatching(/already the node web-1.*nothing was changed/),
+    stderr: expect.stringMatching(/already the node web-1.*not changed/),
   });
   expect(result.calls).not.toMatch(/apt-get|systemctl/);
   expect(files()).toEqual(before);
+});
+
+test('keeps the settings of a node that is configured during the installation', async () => {
+  const server = await newServer();
+  await server.pipe(await server.script());
+  rmSync(server.at('calls'));
+  rmSync(server.at('installed'));
+  server.program(
+    'slipway-agent',
+    `if [ -e "$HOME/installed" ]; then ${agent('configured')}; else ${agent('provisioning')}; fi`,
+  );
+  const result = await server.pipe(await server.script('--name', 'web-2'));
+  expect(result).toMatchObject({ failed: true, calls: expect.not.stringContaining('restart') });
+  expect(readFileSync(server.at('etc/agent.yaml'), 'utf8')).not.toContain('web-2');
+});
+
+test('--wait without a package also leaves a configured node alone', async () => {
+  const server = await newServer();
+  expect(await server.pipe(await server.render('--wait'))).toMatchObject({ failed: false });
+  server.program('slipway-agent', agent('configured'));
+  expect(await server.pipe(await server.render('--wait', '--name', 'web-2'))).toMatchObject({ failed: true });
+  expect(readFileSync(server.at('etc/agent.yaml'), 'utf8')).not.toContain('web-2');
+});
+
+test('installs nothing else if the package has unmet dependencies', async () => {
+  const server = await newServer();
+  server.program('apt-get', 'case "$*" in *.deb) echo "packages have unmet dependencies"; exit 100 ;; esac');
+  const result = await server.pipe(await server.script('--install', 'nginx'));
+  expect(result).toMatchObject({ failed: true, stderr: expect.stringContaining('looks permanent') });
+  expect(result.calls).not.toContain('nginx');
+  server.expectUntouched();
+});
+
+test.each([
+  ['exit 1', []],
+  [agent('provisioning'), ['bin']],
+])('unpacks an archive only if its agent runs (%#)', async (code, installed) => {
+  const server = await newServer();
+  const tree = testFolder();
+  mkdirSync(join(tree, 'bin'));
+  writeFileSync(join(tree, 'bin/slipway-agent'), `#!/bin/sh\n${code}\n`, { mode: 0o755 });
+  const archive = execFileSync('tar', ['-cz', '-C', tree, 'bin']);
+  const release = releaseFolder({ 'slipway-agent-1.2.3-linux-amd64.tar.gz': archive });
+  const result = await server.pipe(await server.render('--release', release, '--platform', 'tar-amd64'));
+  expect(result.failed).toBe(installed.length === 0);
+  expect(readdirSync(server.at('local'))).toEqual(installed);
 });
 
 test('a second run replaces the settings of a node that still waits', async () => {
@@ -160,16 +207,23 @@ test('a second run replaces the settings of a node that still waits', async () =
 });
 
 test.each([
-  ['elsewhere:7410', true],
-  ['127.0.0.1:7410', false],
-])('on the host of the site at %s, fails: %s', async (discovery, failed) => {
-  const server = await newServer();
-  mkdirSync(server.at('etc'));
-  writeFileSync(server.at('etc/provisioner.yaml'), '');
-  writeFileSync(server.at('etc/agent.yaml'), `discovery: ${discovery}\n`);
-  expect(await server.pipe(await server.script())).toMatchObject({ failed });
-  expect(readFileSync(server.at('etc/agent.yaml'), 'utf8')).toContain(discovery);
-});
+  ['elsewhere:7410', false, true],
+  ['my-127.0.0.1:7410', false, true],
+  ['127.0.0.1:7410', true, true],
+  ['127.0.0.1:7410', false, false],
+])(
+  'on the host of the site at %s, with a shared token: %s, fails: %s',
+  async (discovery, hasToken, failed) => {
+    const server = await newServer();
+    mkdirSync(server.at('etc'));
+    writeFileSync(server.at('etc/provisioner.yaml'), '');
+    writeFileSync(server.at('etc/agent.yaml'), `discovery: ${discovery}\n`);
+    if (hasToken) writeFileSync(server.at('etc/provisioning.jwt'), 'shared');
+    for (const run of ['first', 'second'])
+      expect(await server.pipe(await server.script()), run).toMatchObject({ failed });
+    expect(readFileSync(server.at('etc/agent.yaml'), 'utf8')).toContain(discovery);
+  },
+);
 
 test('the command refuses what cannot work, and prints no script', async () => {
   const { userData, release, at } = await newServer();

@@ -1,14 +1,15 @@
 // Builds the POSIX shell commands that install and start the agent on a node.
 
 import type { HttpProxy } from '../../../shared/agent/call-home/connect-proxy.js';
-import { formatDuration } from '../../../shared/config/durations.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import type { AgentPackage } from './agent-packages.js';
 import { agentSettingsPath, proxyUrlOf } from './agent-settings.js';
 import type { CarriedPackage } from './carried-package.js';
-import { checkServer, keepConfiguredNode, receiveCommands } from './script-carried.js';
+import { packageText, receiveCommands } from './script-carried.js';
 import { downloadCommands, type ScriptProxy } from './script-download.js';
+import { installAgent, installFunctions, installPackages, retryFunction } from './script-install.js';
 import { installers, machines } from './script-platforms.js';
+import { asOneGroup, checkServer } from './script-server.js';
 
 export interface Installation {
   /** Names for the distribution's package manager. */
@@ -34,57 +35,89 @@ export interface Setup {
   readonly sshKeys: readonly string[];
 }
 
-/**
- * SSH keys come before a download, so that an operator can log in after a failure. The agent's package is verified before
- * anything else changes, and the agent starts after everything else is in place.
- */
-export function script(installation: Installation, { files, sshKeys }: Setup): string {
-  const { packages, agentPackages, carried, proxy, retrySeconds, waitSeconds } = installation;
-  const downloads = agentPackages.length > 0;
-  const hasAgent = downloads || carried !== undefined;
-  const settings = files.find(({ path }) => path === agentSettingsPath)?.content ?? '';
-  const awaitResult = waitSeconds === undefined ? '' : 'await_result';
-  const lines = [
-    prelude,
-    `quiet=${carried !== undefined || waitSeconds !== undefined}`,
-    ...(waitSeconds === undefined ? [] : [awaitFunction(waitSeconds)]),
-    ...(carried
-      ? [
-          checkServer(installation.discovery),
-          keepConfiguredNode(settings, awaitResult),
-          receiveCommands(carried),
-        ]
-      : []),
-    ...(sshKeys.length > 0 ? [authorizeFunction] : []),
-    ...sshKeys.map((key) => `authorize ${quoteWord(key)} || report "cannot authorize an SSH key"`),
-    ...(hasAgent || packages.length > 0 ? [retryFunction(retrySeconds), installFunctions(retrySeconds)] : []),
-    ...(downloads ? [choose(agentPackages), downloadCommands(scriptProxy(proxy, files))] : []),
-    ...(packages.length > 0 ? [installPackages(packages)] : []),
-    ...(files.length > 0 ? [writeFunction] : []),
-    ...files.map(({ path, content }) => {
-      return `step ${quoteWord(`cannot write ${path}`)} write_file ${quoteWord(path)} ${quoteWord(content)}`;
-    }),
-    ...(hasAgent ? [installAgent] : []),
-    'step "cannot enable the agent; it needs systemd, and must be in the image or at --package-url" systemctl enable slipway-agent.service',
-    ...(waitSeconds === undefined
-      ? // The agent waits for cloud-init, so user data must not wait for the agent.
-        [startAgent('--no-block '), announceKey(installation.cloudInitTimeoutMs)]
-      : [startAgent(''), awaitResult]),
-  ];
+/** Returns the commands for a first boot, or for a running server if the script carries the package or waits. */
+export function script(installation: Installation, setup: Setup): string {
+  const { carried, waitSeconds } = installation;
+  if (carried === undefined && waitSeconds === undefined) return joinLines(bootCommands(installation, setup));
+  return `${asOneGroup(joinLines(serverCommands(installation, setup)))}${carried ? packageText(carried) : ''}`;
+}
+
+function joinLines(lines: readonly string[]): string {
   return `${lines.join('\n')}\n`;
 }
 
-function startAgent(flags: string): string {
-  return `step "cannot start the agent" systemctl restart ${flags}slipway-agent.service`;
+/**
+ * SSH keys come first, so that an operator can log in after a failure. The agent's package is verified before anything
+ * else changes, and the agent starts after everything else is in place.
+ */
+function bootCommands(installation: Installation, { files, sshKeys }: Setup): string[] {
+  const { packages, agentPackages, retrySeconds } = installation;
+  const hasAgent = agentPackages.length > 0;
+  return [
+    prelude,
+    ...authorize(sshKeys),
+    ...(hasAgent || packages.length > 0 ? [retryFunction(retrySeconds), installFunctions(retrySeconds)] : []),
+    ...download(installation, files),
+    ...installPackages(packages),
+    ...writeFiles(files),
+    ...(hasAgent ? [installAgent] : []),
+    enableAgent,
+    ...startWithoutWaiting(installation),
+  ];
 }
 
-function awaitFunction(seconds: number): string {
-  return `await_result() {
-  slipway-agent --help </dev/null | grep -q '^  wait ' ||
-    fail 'this version of the agent cannot report its result; see "slipway fleet"'
-  say "waiting for the site"
-  slipway-agent wait --config ${quoteWord(agentSettingsPath)} --timeout ${seconds}s </dev/null
-}`;
+/**
+ * The agent's package comes first, so that nothing else changes if it does not fit. An agent from an earlier run of the
+ * script can be configured during the installation, so the node is checked again before its settings change.
+ */
+function serverCommands(installation: Installation, { files, sshKeys }: Setup): string[] {
+  const { packages, agentPackages, carried, discovery, retrySeconds, waitSeconds } = installation;
+  const settings = files.find(({ path }) => path === agentSettingsPath)?.content ?? '';
+  return [
+    prelude,
+    'quiet=true',
+    checkServer({ settings, discovery, waitSeconds }),
+    retryFunction(retrySeconds),
+    installFunctions(retrySeconds),
+    ...(carried ? [receiveCommands(carried)] : download(installation, files)),
+    ...(carried || agentPackages.length > 0 ? [installAgent] : []),
+    ...installPackages(packages),
+    ...authorize(sshKeys),
+    enableAgent,
+    'keep_configured_node',
+    ...writeFiles(files),
+    ...(waitSeconds === undefined ? startWithoutWaiting(installation) : [restartAgent, 'await_result']),
+  ];
+}
+
+const enableAgent =
+  'step "cannot enable the agent; it needs systemd, and must be in the image or come from --release or --package-url" systemctl enable slipway-agent.service';
+
+const restartAgent = 'step "cannot start the agent" systemctl restart slipway-agent.service';
+
+/** The agent waits for cloud-init, so user data must not wait for the agent. */
+function startWithoutWaiting({ cloudInitTimeoutMs }: Installation): string[] {
+  return [
+    'step "cannot start the agent" systemctl restart --no-block slipway-agent.service',
+    announceKey(cloudInitTimeoutMs),
+  ];
+}
+
+function authorize(keys: readonly string[]): string[] {
+  const commands = keys.map((key) => `authorize ${quoteWord(key)} || report "cannot authorize an SSH key"`);
+  return keys.length > 0 ? [authorizeFunction, ...commands] : [];
+}
+
+function download({ agentPackages, proxy }: Installation, files: Setup['files']): string[] {
+  return agentPackages.length > 0 ? [choose(agentPackages), downloadCommands(scriptProxy(proxy, files))] : [];
+}
+
+function writeFiles(files: Setup['files']): string[] {
+  const commands = files.map(
+    ({ path, content }) =>
+      `step ${quoteWord(`cannot write ${path}`)} write_file ${quoteWord(path)} ${quoteWord(content)}`,
+  );
+  return files.length > 0 ? [writeFunction, ...commands] : [];
 }
 
 /** A script that does not write the settings is itself a command line, so it reads the URL from their file. */
@@ -103,7 +136,7 @@ function scriptProxy(proxy: HttpProxy | undefined, files: Setup['files']): Scrip
  * as when an SSH connection breaks.
  */
 const prelude = `set -eu +x
-log=/dev/null cause=
+log=/dev/null cause= quiet=false
 PATH=$PATH:/usr/local/bin
 has() { command -v "$1" >/dev/null; }
 digest() { sha256sum | cut -c1-64; }
@@ -143,61 +176,6 @@ const authorizeFunction = `authorize() (
 /** printf is built into the shell, so the token is in no command line. An existing file would keep its mode. */
 const writeFunction = `write_file() { mkdir -p "$(dirname "$1")" && rm -f "$1" && (umask 077; printf %s "$2" >"$1"); }`;
 
-/**
- * A command returns `$permanent` if waiting is unlikely to help, which ends the retries after 30 seconds.
- * The deadline uses the uptime, because the clock often jumps during the first boot.
- */
-function retryFunction(seconds: number): string {
-  return `permanent=99
-now() { cut -d. -f1 /proc/uptime; }
-set_deadline() { deadline=$(($(now) + ${seconds})); }
-retry() {
-  what=$1; shift
-  set_deadline
-  delay=1 repeats=0
-  until logged "$@"; do
-    repeats=$((status == permanent ? repeats + 1 : 0))
-    [ $repeats -lt 6 ] || fail "$what$cause; the error looks permanent"
-    [ "$(now)" -lt $deadline ] || fail "$what$cause; gave up after ${formatDuration(seconds * 1000)}"
-    say "$what$cause; retrying in \${delay}s"
-    sleep $delay
-    delay=$((delay < 8 ? delay * 2 : 15))
-  done
-}`;
-}
-
-/** A new machine's package lists are often missing or out of date, so a name is unknown only after they are refreshed. */
-function installFunctions(retrySeconds: number): string {
-  return `apt_get() {
-  DEBIAN_FRONTEND=noninteractive apt-get -qy -o DPkg::Lock::Timeout=${Math.min(retrySeconds, 30)} -o DPkg::Options::=--force-confold "$@"
-}
-no_usable_package() {
-  grep -Eq 'Unable to locate package|no installation candidate|No match for argument|without --allow-downgrades' "$log" && ! grep -Eq 'Failed to (fetch|download)' "$log"
-}
-apt_install() {
-  apt_get install "$@" && return
-  if grep -q 'dpkg was interrupted' "$log"; then DEBIAN_FRONTEND=noninteractive dpkg --force-confold --configure -a; fi
-  : >"$log"
-  apt_get update && updated=true || updated=false
-  apt_get install "$@" && return
-  if $updated && no_usable_package; then return $permanent; else return 1; fi
-}
-dnf_install() {
-  dnf install -y --setopt=exit_on_lock=True "$@" && return
-  if no_usable_package; then return $permanent; else return 1; fi
-}`;
-}
-
-function installPackages(packages: readonly string[]): string {
-  const what = `cannot install ${packages.join(' ')}`;
-  return `if has apt-get; then install=apt_install
-elif has dnf; then install=dnf_install
-else fail ${quoteWord(`${what}: this machine has neither apt-get nor dnf`)}
-fi
-say ${quoteWord(`installing ${packages.join(' ')}`)}
-retry ${quoteWord(what)} $install ${packages.map(quoteWord).join(' ')}`;
-}
-
 function choose(agentPackages: readonly AgentPackage[]): string {
   const branches = agentPackages.map(({ url, otherUrl, sha256, name }) => {
     const fits = name && `[ "$machine" = ${machines[name.architecture]} ] && has ${installers[name.format]}`;
@@ -211,24 +189,6 @@ ${branches.join('')}se
   fail "no agent package fits this $machine machine; the user data has packages for: ${offered.join(', ')}"
 fi`;
 }
-
-/**
- * dnf fails if it cannot reach a repository, although the package rarely needs one. SLIPWAY_UPGRADE_VERSION keeps the package
- * from starting the agent, whose first activation the script's own restart could interrupt.
- */
-const installAgent = `install_rpm() { dnf_install --disablerepo='*' "$1" || dnf_install "$1"; }
-say "installing the agent"
-export SLIPWAY_UPGRADE_VERSION=
-case $format in
-  deb) retry "cannot install the agent package" apt_install "$package.deb" ;;
-  rpm) retry "cannot install the agent package" install_rpm "$package.rpm" ;;
-  *)
-    step "cannot unpack the agent package" tar -xzf "$package.tar.gz" -C /usr/local --no-overwrite-dir
-    agent=/usr/local/bin/slipway-agent
-    [ ! -e "$agent" ] || step "the agent does not run on this $machine machine" "$agent" --version
-    ;;
-esac
-unset SLIPWAY_UPGRADE_VERSION`;
 
 const keyPollSeconds = 5;
 /** How long the agent may take to start, after its wait for cloud-init. */

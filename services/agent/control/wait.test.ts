@@ -73,9 +73,11 @@ test.each([
 test('prints the approval command once the site has the report, and only for a node that is not enrolled', async () => {
   expect(await follow([refused(), waiting], true)).toMatchObject({
     text: expect.stringContaining(approval),
-    elapsedMs: 500,
+    elapsedMs: 5_000,
   });
-  expect(await follow([{ ...waiting, enrolled: true }, configured], true)).toMatchObject({
+  expect(
+    await follow([waiting, ...Array(20).fill({ ...waiting, enrolled: true }), configured], true),
+  ).toMatchObject({
     text: expect.stringContaining('is configured'),
   });
 });
@@ -92,6 +94,7 @@ test.each([
 test.each([
   [waiting, 'slipway why web-1'],
   [undefined, 'journalctl'],
+  [{ ...activating, error: 'the disk is full' }, 'the disk is full'],
 ])('explains a long wait once, and again when the time is up (%#)', async (status, advice) => {
   const result = await follow([status]);
   expect(result).toMatchObject({ error: expect.stringContaining(advice), elapsedMs: 60_000 });

@@ -23,8 +23,10 @@ export interface WaitOptions {
 const pollMs = 500;
 /** A healthy site needs less, so a longer wait is explained. */
 const noticeAfterMs = 10_000;
+/** The node cannot see an approval until the site enrols it. */
+const approvalGraceMs = 5_000;
 
-/** Discovery's refusals that waiting does not end. */
+/** Discovery's permanent refusals. */
 const finalRefusals = [
   'TOKEN_INVALID',
   'TOKEN_REVOKED',
@@ -68,9 +70,10 @@ export async function waitForResult(options: WaitOptions): Promise<string> {
   for (;;) {
     const status = await options.readStatus();
     first ??= status;
-    const result = status && resultOf(status, first?.activationFailure?.runId, options);
+    const needsApproval = options.requiresApproval && waitedMs >= Math.min(approvalGraceMs, timeoutMs);
+    const result = status && resultOf(status, first?.activationFailure?.runId, needsApproval);
     if (result !== undefined) return result;
-    if (status?.mode !== 'activating') {
+    if (status?.mode !== 'activating' || status.error !== undefined) {
       if (waitedMs >= timeoutMs)
         throw new StartError(`no result after ${formatDuration(timeoutMs)}: ${explainWait(status)}`);
       if (waitedMs >= noticeAfterMs && !hasNotified) {
@@ -84,7 +87,7 @@ export async function waitForResult(options: WaitOptions): Promise<string> {
 }
 
 /**
- * Returns undefined while the result is open.
+ * Returns undefined until there is a result.
  *
  * @param earlierFailure the run that had failed before the wait, which the site may be about to repeat
  * @throws StartError if the node has failed
@@ -92,7 +95,7 @@ export async function waitForResult(options: WaitOptions): Promise<string> {
 function resultOf(
   status: AgentStatus,
   earlierFailure: string | undefined,
-  { requiresApproval }: WaitOptions,
+  needsApproval: boolean,
 ): string | undefined {
   const { identity, mode, lastReport: report, activationFailure: failure } = status;
   const isAccepted = report !== undefined && report.error === undefined;
@@ -101,13 +104,14 @@ function resultOf(
   if (finalRefusals.includes(report?.reason ?? '')) throw new StartError(explainWait(status));
   if (mode !== 'provisioning') return undefined;
   if (failure !== undefined && failure.runId !== earlierFailure) throw new StartError(explainWait(status));
-  if (requiresApproval && isAccepted && !status.enrolled)
+  if (needsApproval && isAccepted && !status.enrolled)
     return `${identity} waits for approval. As an operator, run:\n  ${approvalCommand(status)}\n`;
   return undefined;
 }
 
 function explainWait(status: AgentStatus | undefined): string {
-  if (status === undefined) return 'the agent is not running; see "journalctl -u slipway-agent".';
+  if (status === undefined)
+    return 'the agent is not running. Start it, or see its log, as with "journalctl -u slipway-agent".';
   const { identity, lastReport: report, activationFailure: failure } = status;
   if (status.error !== undefined) return `the agent of ${identity} cannot start: ${status.error}`;
   if (report === undefined) return `${identity} has had no answer from its site yet.`;

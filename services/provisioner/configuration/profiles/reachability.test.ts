@@ -23,3 +23,13 @@ test.each([
   });
   expect(shadowingProfiles(set).at(-1)).toEqual(names);
 });
+
+test.each([
+  ['defer', []],
+  ['refuse', ['held']],
+])('a profile with %s before the only profile of its node shadows %j', async (action, names) => {
+  const { set } = await loaded(`profiles:
+  - { name: held, match: { identity: db-1 }, ${action}: audit }
+  - { name: db, match: { identity: db-1 }, files: [{ path: a, content: b }] }`);
+  expect(shadowingProfiles(set).at(-1)).toEqual(names);
+});

@@ -19,11 +19,15 @@ type Conditions = ReadonlyMap<string, readonly Glob[]>;
 /** Bounds the time for very large files, whose later profiles then count as reachable. A full comparison is 50 steps. */
 const maxSteps = 10_000_000;
 
-/** Returns, for each profile, the names of the earlier ones that take all of its nodes. */
+/**
+ * Returns, for each profile, the names of the earlier ones that take all of its nodes. A profile with `defer` may freeze the
+ * nodes of one without it.
+ */
 export function shadowingProfiles({ profiles, data }: ProfileSet): string[][] {
   const all = profiles.map(({ settings }) => ({
     name: settings.name,
     conditions: conditionsOf(settings.match),
+    defers: settings.defer !== undefined,
   }));
   let steps = 0;
   const covers = (globs: readonly Glob[], inner: string) =>
@@ -53,7 +57,7 @@ export function shadowingProfiles({ profiles, data }: ProfileSet): string[][] {
     }
     return true;
   };
-  return all.map(({ conditions }, index) => {
+  return all.map(({ conditions, defers }, index) => {
     const names = new Set<string>();
     // Different profiles can take the alternatives of a list.
     const [key, globs] = [...conditions].reduce((one, other) =>
@@ -61,7 +65,9 @@ export function shadowingProfiles({ profiles, data }: ProfileSet): string[][] {
     );
     for (const glob of globs) {
       const alternative = new Map(conditions).set(key, [glob]);
-      const earlier = all.find((each, at) => at < index && takes(each.conditions, alternative));
+      const earlier = all.find(
+        (each, at) => at < index && (defers || !each.defers) && takes(each.conditions, alternative),
+      );
       if (earlier === undefined) return [];
       names.add(earlier.name);
     }
