@@ -63,6 +63,8 @@ export async function expectEveryEvent(
       'context',
       'add',
       'site',
+      // An earlier test in the file may have saved its own site under this name.
+      '--force',
       '--provisioner',
       `${env.SLIPWAY_PROVISIONER}`,
       '--tls-ca',
