@@ -7,7 +7,7 @@ import { installers, machines } from './script-platforms.js';
 
 const packageMarker = '# The agent package follows.';
 
-/** A shell reads ahead in a pipe, by up to 8 KiB in dash, and that part never reaches the command that reads the package. */
+/** A shell buffers its input, by up to 8 KiB in dash. The padding keeps the start of the package out of that buffer. */
 const padding = `#${'-'.repeat(62)}\n`.repeat(1024);
 
 /** Returns the text that follows the commands. It is not a here-document, because bash would read that byte by byte. */
@@ -35,7 +35,10 @@ sed "1,/^$marker\\$/d" | base64 -d >"$package.$format" 2>/dev/null || check_disk
   fail "the agent package arrived incomplete or damaged, so nothing was installed$cause"${contentChecks[name.format]}`;
 }
 
-/** A 64-bit kernel can run a 32-bit system. No package manager checks an archive, and /tmp may forbid programs. */
+/**
+ * A .deb is compared with dpkg's architecture, because a 64-bit kernel can run a 32-bit system. An archive declares no
+ * dependencies, so its agent is run once, below /usr/local because /tmp may be mounted noexec.
+ */
 const contentChecks: Readonly<Record<PackageFormat, string>> = {
   deb: `
 [ "$(dpkg-deb --field "$package.deb" Architecture)" = "$(dpkg --print-architecture)" ] ||

@@ -1,4 +1,4 @@
-// What a script tests to find out whether an agent package fits its machine.
+// Maps an agent package's format and architecture to the program and the machine type that it needs.
 
 import type { PackageFormat, PackageName } from '../../../shared/agent/package-name.js';
 

@@ -20,8 +20,8 @@ type Conditions = ReadonlyMap<string, readonly Glob[]>;
 const maxSteps = 10_000_000;
 
 /**
- * Returns, for each profile, the names of the earlier ones that take all of its nodes. A profile with `defer` may freeze the
- * nodes of one without it.
+ * Returns, for each profile, the names of the earlier ones that take all of its nodes. An earlier profile with `defer` does not
+ * count against a profile without it, because that is how an operator freezes a node.
  */
 export function shadowingProfiles({ profiles, data }: ProfileSet): string[][] {
   const all = profiles.map(({ settings }) => ({
