@@ -17,12 +17,13 @@ import { blocksOf, useMachines } from './machines.js';
 
 const guide = blocksOf(projectRoot(), 'docs/guides/operate.md');
 const version = productVersion();
-const profilesFile = '/etc/slipway/profiles.yaml';
+const profilesFile = '/profiles.yaml';
+const apply = 'slipway apply --yes';
 const releaseUrl = 'http://site.slipway.test:8000';
 
 const previousCheckout = mkdtempSync(join(tmpdir(), 'slipway-previous-'));
-const { site, release, machine, serve, boot, ready, confirmed } = useMachines('upgrade');
-const web = machine('web-1');
+const { site, release, machine, server, rent, serve, boot, ready, confirmed } = useMachines('upgrade');
+const web = server('web-1');
 const db = machine('db-1');
 
 const ask = async (command: string) => JSON.parse(await site.run(`slipway ${command} --json`));
@@ -30,8 +31,9 @@ const recordOf = async (host: string) => (await ask(`fleet --match ${host}.slipw
 const page = () => site.run(`curl --noproxy '*' -sS --cacert site-root.pem https://web-1.slipway.test/`);
 const deliveredFiles = () => web.run('sha256sum /etc/nginx/conf.d/* /etc/nginx/tls/* /etc/ssh/*-cert.pub');
 
-/** Waits until the provisioner has loaded edited profiles, and runs the guide's update. */
+/** Publishes the edited profiles without updating a node, and runs the guide's update. */
 async function update(nodes: number): Promise<string> {
+  await site.run(`${apply} --match none || test $? = 3`);
   await site.waitFor(`slipway plan | grep -q '${nodes} would change'`);
   return site.run(`${guide('slipway update').trim()} --yes`);
 }
@@ -51,14 +53,17 @@ beforeAll(async () => {
   const tutorial = blocksOf(previousCheckout, 'docs/tutorial.md');
 
   await site.start();
-  await site.runOnline(`npm install --global ./release/slipway-${previousRelease.version}.tgz`);
-  await serve('python3 -m http.server --directory release 8000 &');
-  await site.run('slipway init /etc/slipway --host site.slipway.test --systemd');
+  await site.runOnline(tutorial('npm install'));
+  await site.run(tutorial('slipway init'));
   await ready();
   await site.writeFile(profilesFile, tutorial('profiles:'));
-  await site.waitFor('journalctl --unit slipway-provisioner | grep -q profiles_reloaded');
-  await site.run(`${tutorial('slipway ca show')}${tutorial('slipway user-data')}`);
-  await boot(web, db);
+  await site.run(apply);
+  await rent(web);
+  await site.run(tutorial('slipway user-data --release'));
+  await site.run(tutorial('slipway ca show'));
+  await serve(tutorial('python3'));
+  await site.run(tutorial('slipway user-data --uses'));
+  await boot(db);
   for (const host of ['web-1', 'db-1']) await confirmed(host);
   cpSync(await releaseFolder(), release, { recursive: true });
 }, 1_800_000);
@@ -116,7 +121,9 @@ test('a managed node upgrades its agent from its profile, and keeps its files', 
   Object.assign(profiles.profiles[0], addition);
   await site.writeFile(profilesFile, stringify(profiles, { lineWidth: 0 }));
 
-  expect(await update(1)).toContain('1 updated');
+  const output = await site.run(apply);
+  expect(output).toContain('1 would change');
+  expect(output).toContain('1 updated');
   expect((await recordOf('web-1')).version).toBe(version);
   expect(await deliveredFiles()).toBe(files);
   await expectRenewal();
