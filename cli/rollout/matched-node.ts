@@ -4,15 +4,18 @@ import { NodeHealth } from '../../shared/gen/slipway/provisioner/v1/findings.js'
 import { NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 
 export interface MatchedNode extends Pick<NodeRecord, 'identity' | 'state' | 'health' | 'profile'> {
-  /** The cause of the most urgent finding, other than OUTDATED and BEING_CHECKED, which any change produces. */
+  /** The cause of the most urgent finding, other than those in `routineCodes`. */
   readonly cause?: string | undefined;
   readonly hasLocalEdits: boolean;
   readonly isCloned: boolean;
 }
 
+/** Any change produces the first two, and an ignored upgrade does not affect a rollout. */
+const routineCodes: readonly string[] = ['BEING_CHECKED', 'OUTDATED', 'UPGRADE_IGNORED'];
+
 export function matchedNode(record: NodeRecord): MatchedNode {
   const { identity, state, health, profile, findings } = record;
-  const finding = findings.find(({ code }) => code !== 'BEING_CHECKED' && code !== 'OUTDATED');
+  const finding = findings.find(({ code }) => !routineCodes.includes(code));
   return {
     identity,
     state,

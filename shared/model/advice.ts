@@ -12,6 +12,8 @@ export interface Circumstances {
   readonly isConfigured?: boolean;
   readonly hasProfiles?: boolean;
   readonly hasHelper?: boolean;
+  /** True if `features.upgrades` is on. */
+  readonly hasUpgrades?: boolean;
   readonly isCluster?: boolean;
   /** True if the profiles come from published revisions instead of files. */
   readonly isPublishing?: boolean;
@@ -24,6 +26,7 @@ const conditions = {
   CONFIGURED: { property: 'isConfigured', value: true, label: 'For a configured node' },
   PROFILES: { property: 'hasProfiles', value: true, label: 'With profiles' },
   HELPER: { property: 'hasHelper', value: true, label: 'With a helper' },
+  NO_UPGRADES: { property: 'hasUpgrades', value: false, label: 'If upgrades are still off' },
   PUBLISHING: { property: 'isPublishing', value: true, label: 'If the site publishes its profiles' },
   NOT_PUBLISHING: {
     property: 'isPublishing',

@@ -101,3 +101,10 @@ describe('refusals', () => {
     expect(lines.filter((line) => line === text)).toHaveLength(expected);
   });
 });
+
+test('shows an ignored upgrade beside a more urgent finding, with its version escaped', () => {
+  const ignored = { code: 'UPGRADE_IGNORED', severity: 'INFO', cause: 'was not upgraded to 2\u202e' };
+  expect(why({ record: { findings: [failed, ignored] } })).toContain(
+    'Also, it was not upgraded to 2\\u{202e}.',
+  );
+});

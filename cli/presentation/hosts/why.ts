@@ -34,6 +34,9 @@ const statesBeforeAttempt: readonly NodeState[] = [
   NodeState.REFUSED,
 ];
 
+/** These INFO findings explain why a change does not reach the node, so a more urgent finding must not hide them. */
+const alwaysShown: readonly string[] = ['FROZEN', 'UPGRADE_IGNORED'];
+
 /** An attempt follows the end of these waits, unless another wait remains. */
 const delays: readonly WaitCause[] = [WaitCause.BACKOFF, WaitCause.DEFERRED, WaitCause.HOLD];
 
@@ -65,7 +68,9 @@ export function explainNode(response: GetHostResponse, view: View): Explanation 
   if (record === undefined || health === undefined) return undefined;
   const shown = record.findings.filter(
     (finding, index) =>
-      index === 0 || isFreeze(finding) || (finding.severity !== 'INFO' && !finding.secondary),
+      index === 0 ||
+      alwaysShown.includes(finding.code) ||
+      (finding.severity !== 'INFO' && !finding.secondary),
   );
   const [first, ...others] = shown;
   return {

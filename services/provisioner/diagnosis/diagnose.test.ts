@@ -415,3 +415,45 @@ it('advises an update only with a caution if the content has failed on another n
   expect(adviceOf(['n2'])).toMatch(/^The new content .* failed on n2, .*"slipway update n1"/);
   for (const advice of [adviceOf(['n1']), adviceOf(['n2'], 'db')]) expect(advice).not.toContain('failed on');
 });
+
+describe('an ignored upgrade', () => {
+  const ignoredUpgrade = { version: '2.0.0', runId: runIdAt(hours(-100)) };
+  const node = { version: '1.0.0', ignoredUpgrade };
+
+  it('leaves the node well, and names the version and the setting', () => {
+    expect(diagnosed(node)).toMatchObject({
+      health: 'WELL',
+      findings: [
+        {
+          code: 'UPGRADE_IGNORED',
+          severity: 'INFO',
+          cause: expect.stringMatching(/version 2\.0\.0 .*features\.upgrades/),
+        },
+      ],
+    });
+    expect(problemReasons(problems(node))).toEqual([]);
+  });
+
+  it('advises the setting only while it is off', () => {
+    const advice = (hasUpgrades: boolean) => problems(node, { traits: { hasUpgrades } })[0]?.advice;
+    expect(advice(false)).toMatch(/set features\.upgrades to true.*"slipway reprovision n1"/);
+    expect(advice(true)).toMatch(/^With upgrades on, "slipway reprovision n1"/);
+  });
+
+  it.each<[string, Partial<NodeRecord>]>([
+    ['the run has failed', { state: 'FAILED', reason: 'EMPTY_CONFIGURATION' }],
+    ['a later update has not reached the node', { update: attempt('FAILED', now, 'UNREACHABLE') }],
+    ['neither version is known', { version: '', ignoredUpgrade: { ...ignoredUpgrade, version: '' } }],
+  ])('is shown if %s', (_title, change) => {
+    expect(reasons({ ...node, ...change })).toContain('UPGRADE_IGNORED');
+  });
+
+  it.each<[string, Partial<NodeRecord>]>([
+    ['the node has that version', { version: '0:2.0.0' }],
+    ['the node is shut down', { state: 'SHUT_DOWN' }],
+    ['an older member has configured the node since', { lastDelivered: runIdAt(now) }],
+    ['an older member has found the node unchanged since', { update: attempt('UNCHANGED', now) }],
+  ])('is not shown if %s', (_title, change) => {
+    expect(reasons({ ...node, ...change })).not.toContain('UPGRADE_IGNORED');
+  });
+});

@@ -406,6 +406,27 @@ const table = {
     inAnyState: true,
     detect: machines.nameClaimed,
   },
+  UPGRADE_IGNORED: {
+    severity: 'INFO',
+    health: 'WELL',
+    title: 'whose requested upgrade was ignored',
+    meaning:
+      'A profile or the helper requested an [upgrade](updates.md#the-upgrade-hook) while `features.upgrades` was off, so the run went on without it. Ends when the node reports that version, or when a later run, update or renewal has no upgrade to ignore',
+    advice: [
+      only(
+        'NO_UPGRADES',
+        "To allow upgrades, set features.upgrades to true and upgrades_repository to a URL in the provisioner's settings, and restart it",
+      ),
+      only(
+        'CONFIGURED',
+        'With upgrades on, "slipway reprovision NAME" upgrades a node that has an upgrade hook',
+      ),
+      step('EDIT', 'To keep its version instead, remove upgrade from SOURCE'),
+      only('CONFIGURED', 'The next run, such as "slipway update NAME", then clears this finding'),
+    ],
+    inAnyState: true,
+    detect: updates.upgradeIgnored,
+  },
 } as const satisfies Record<string, Rule>;
 
 export type FindingCode = keyof typeof table;

@@ -20,7 +20,10 @@ export interface AbsentUpdate extends MissedUpdate {
 }
 
 /** The settings on which advice depends. */
-export type SiteTraits = Pick<Circumstances, 'hasProfiles' | 'hasHelper' | 'isCluster' | 'isPublishing'>;
+export type SiteTraits = Pick<
+  Circumstances,
+  'hasProfiles' | 'hasHelper' | 'hasUpgrades' | 'isCluster' | 'isPublishing'
+>;
 
 /** The inputs of a diagnosis that are not in a node's record. */
 export interface SiteState {

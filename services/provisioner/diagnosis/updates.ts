@@ -1,4 +1,4 @@
-// Detects the findings about a confirmed node's updates.
+// Detects the findings about a node's updates and upgrades.
 
 import { only, type Step, step } from '../../../shared/model/advice.js';
 import { describeProgress } from '../../../shared/model/agent-upgrade.js';
@@ -14,6 +14,7 @@ import {
   type NodeRecord,
   type RecordedUpdate,
 } from '../model/node-record.js';
+import { isSameRelease } from '../model/release-version.js';
 import { explain } from './circumstances.js';
 import { formatTimestamp } from './format.js';
 import type { Detected, Occurrence, Subject } from './subject.js';
@@ -224,4 +225,17 @@ export function serviceNotStopped({ record }: Subject): Detected {
       cause: `could not stop the dropped service ${name}, which may still be running`,
       details: message,
     }));
+}
+
+export function upgradeIgnored({ record }: Subject): Detected {
+  if (record.ignoredUpgrade === undefined || record.state === 'SHUT_DOWN') return undefined;
+  const { version, runId } = record.ignoredUpgrade;
+  if (version !== '' && isSameRelease(record.version, version)) return undefined;
+  // A member of an older release keeps the property through its own runs. Run IDs are ordered by time.
+  const unchangedBy = record.update?.state === 'UNCHANGED' ? record.update.runId : undefined;
+  if ([lastDeliveredRun(record), unchangedBy].some((later = runId) => later > runId)) return undefined;
+  const target = version === '' ? 'an invalid version' : `version ${version}`;
+  return {
+    cause: `was not upgraded: the requested upgrade to ${target} was ignored, because features.upgrades was off`,
+  };
 }

@@ -170,6 +170,13 @@ export interface WaitingRenewal {
   readonly endsOnRequest?: true | undefined;
 }
 
+/** An upgrade that a run's reply requested while `features.upgrades` was off. */
+export interface IgnoredUpgrade {
+  /** Empty if the requested version was invalid. */
+  readonly version: string;
+  readonly runId: RunId;
+}
+
 export interface OperatorCall {
   readonly action: StopAction;
   readonly by: string;
@@ -233,6 +240,8 @@ export interface NodeRecord {
   readonly upgrades?:
     | readonly { readonly bootId: BootId; readonly at: number; readonly from?: string | undefined }[]
     | undefined;
+  /** From the latest reply of a profile or the helper. */
+  readonly ignoredUpgrade?: IgnoredUpgrade | undefined;
   /** The end of the backoff or deferral. */
   readonly nextRetryAt?: number | undefined;
   /** The address that identifies the boot. People and other tools need `latestAddressOf`. */

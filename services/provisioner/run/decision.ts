@@ -281,8 +281,8 @@ export function decideUpgrade(target: string, context: UpgradeContext): UpgradeD
   return { kind: 'UPGRADE', target, repository };
 }
 
-/** The message never quotes an invalid version, because it could be a misplaced secret. */
-function versionProblem(text: string): string | undefined {
+/** Returns why a version is invalid. The message never quotes it, because it could be a misplaced secret. */
+export function versionProblem(text: string): string | undefined {
   if (text.length > maxVersionLength)
     return `it has ${text.length} characters, more than ${maxVersionLength}`;
   return /\p{Cc}/u.test(text) ? 'it has a control character' : undefined;

@@ -107,6 +107,11 @@ export interface UpdateChecks {
   isEnrolmentOpen(): Promise<boolean>;
 }
 
+/** Receives each reply of a profile or the helper, before the run acts on it. */
+export interface ReplyObserver {
+  observe(run: RunContext, reply: HelperReply): void;
+}
+
 /** The services that a run uses. */
 export interface RunDependencies {
   readonly settings: RunSettings;
@@ -125,6 +130,7 @@ export interface RunDependencies {
   readonly intervalMs: () => number;
   readonly confirmations: Pick<Confirmations, 'expect' | 'runEnded'>;
   readonly deliveries?: Deliveries;
+  readonly ignoredUpgrades?: ReplyObserver | undefined;
   /** Returns a run of the configuration that the site last delivered to a node, from its record. */
   readonly lastDeliveredTo?: (identity: Identity) => RunId | undefined;
   /** Returns undefined if the site has no profiles. */

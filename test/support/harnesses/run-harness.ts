@@ -12,6 +12,7 @@ import { Fences } from '../../../services/provisioner/run/fences.js';
 import type { RunInProgress, RunResult, RunTask, StartRun } from '../../../services/provisioner/run/run.js';
 import type {
   Enrolment,
+  ReplyObserver,
   RunFeatures,
   RunLogFields,
   UpgradeSettings,
@@ -44,6 +45,7 @@ export interface RunHarnessOptions {
   readonly upgrades?: Partial<UpgradeSettings>;
   readonly enrolment?: Partial<Enrolment>;
   readonly hasLease?: () => boolean;
+  readonly ignoredUpgrades?: ReplyObserver;
 }
 
 export class RunHarness {
@@ -84,6 +86,7 @@ export class RunHarness {
       },
       intervalMs: () => intervalMs,
       hasLease: options.hasLease ?? (() => true),
+      ignoredUpgrades: options.ignoredUpgrades,
       fences: new Fences(this.clock),
       newRunId,
       confirmations: this.confirmations,

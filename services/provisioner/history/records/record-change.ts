@@ -37,6 +37,7 @@ export function newRecord(identity: Identity, at: number): NodeRecord {
     provisioned: undefined,
     returns: undefined,
     upgrades: undefined,
+    ignoredUpgrade: undefined,
     nextRetryAt: undefined,
     address: '',
     latestAddress: undefined,

@@ -54,6 +54,7 @@ export async function askHelper(run: RunContext, profilesOnly = false): Promise<
     const fields = { event: 'helper_key_ignored', identity: run.task.node.identity, run_id: runId };
     run.log.warn(fields, `ignoring a key of the helper's reply: ${problem}`);
   }
+  run.ignoredUpgrades?.observe(run, run.reply);
   if (run.reply.refuse && usesNodeKey(run)) await run.bindings?.withdraw(required(run.node, 'the node'));
   return decided(run.reply);
 }

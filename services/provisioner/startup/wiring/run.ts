@@ -10,6 +10,7 @@ import { newMarkedRunId } from '../../model/run-id.js';
 import { LastInputs } from '../../operator/dry-run/last-inputs.js';
 import { Confirmations, confirmTimeoutMs } from '../../run/confirmations.js';
 import { Fences } from '../../run/fences.js';
+import { IgnoredUpgrades } from '../../run/ignored-upgrades.js';
 import { createConfirmationPoller } from '../../run/probe.js';
 import type { RunnerDependencies } from '../../run/runner.js';
 import { StoredDeliveries } from '../../updates/deliveries/deliveries.js';
@@ -86,6 +87,7 @@ export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, la
     fences,
     confirmations,
     deliveries,
+    ignoredUpgrades: new IgnoredUpgrades(records),
     lastDeliveredTo: (identity) => {
       const record = records.get(identity);
       return record && lastDeliveredRun(record);

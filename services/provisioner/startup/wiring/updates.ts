@@ -200,6 +200,7 @@ export function createSiteWatch(
     traits: {
       hasProfiles: profiles !== undefined,
       hasHelper: config.helper !== undefined,
+      hasUpgrades: config.features.upgrades,
       isCluster: base.membership !== undefined,
       isPublishing: config.publish,
     },

@@ -172,6 +172,36 @@ export const cases: readonly FindingCase[] = [
     repair: (node) => node.setProfile(),
   },
   {
+    code: 'UPGRADE_IGNORED',
+    ends: 'with an update after the request is removed',
+    cause: (node) => node.provision({ upgrade: '99.0.0' }),
+    repair: (node) => node.setProfile(),
+    commands: ['update'],
+  },
+  {
+    code: 'UPGRADE_IGNORED',
+    ends: 'with an update, after it came from updates and outlasted a crash',
+    isExclusive: true,
+    cause: async (node, { site }) => {
+      await site.restartProvisioner();
+      await node.provision();
+      for (const upgrade of ['98.0.0', '99.0.0<b>\u202e']) {
+        await node.setProfile({ upgrade, ...motd(upgrade) });
+        await site.run('update', node.identity);
+      }
+      expect(site.provisioner.output.match(/"upgrade_ignored".*features\.upgrades/g)).toHaveLength(1);
+      await site.provisioner.end('SIGKILL');
+      await site.startProvisioner();
+      await expect
+        .poll(() => site.run('why', node.identity))
+        .toMatch(/is well\..* version 99\.0\.0<b>\\u\{202e\} was ignored.* set features\.upgrades to true/);
+      await node.setProfile({ upgrade: '99.0.0' });
+      await site.run('update', node.identity);
+    },
+    repair: (node) => node.setProfile(),
+    commands: ['update'],
+  },
+  {
     code: 'SERVICE_NOT_STOPPED',
     ends: 'with a forced update',
     cause: async (node, { site }) => {
