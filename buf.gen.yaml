@@ -54,3 +54,6 @@ plugins:
       - exportCommonSymbols=false
       - annotateFilesWithVersion=false
       - useDate=true
+  - local: [node, --import, tsx, packaging/protoc-gen-descriptors.ts]
+    out: shared/gen
+    strategy: all

@@ -29,7 +29,7 @@ export function readableResponse<T>(path: string, response: object): T {
 }
 
 function convert(type: DescMessage | undefined, message: object): unknown {
-  if (type === undefined) throw new Error('proto/descriptors.binpb is out of date; reinstall Slipway');
+  if (type === undefined) throw new Error('the descriptors are out of date; run "npm run generate"');
   if (message instanceof Date) return message;
   if (type.typeName === 'google.protobuf.Duration') {
     const { seconds, nanos } = message as Duration;

@@ -16,6 +16,6 @@ let registry: FileRegistry | undefined;
 export function decodeToJson(name: string, bytes: Uint8Array): JsonValue {
   registry ??= createFileRegistry(descriptorSet());
   const description = registry.getMessage(name);
-  if (description === undefined) throw new Error(`proto/descriptors.binpb has no message ${name}`);
+  if (description === undefined) throw new Error(`the contracts have no message ${name}`);
   return toJson(description, fromBinary(description, bytes), { registry, alwaysEmitImplicit: true });
 }

@@ -8,6 +8,7 @@ import { ReflectionService } from '@grpc/reflection';
 import { service as healthService } from 'grpc-health-check';
 import { descriptorSet } from '../descriptors.js';
 import type { OpenCalls } from './open-calls.js';
+import { serviceName } from './service-name.js';
 
 /** The v1 or v1alpha reflection service. */
 interface ReflectionVersion {
@@ -25,7 +26,6 @@ const cache = new Map<string, readonly ReflectionVersion[]>();
  * Registers v1 and v1alpha reflection for the given services.
  *
  * @returns the definitions of the reflection services
- * @throws Error if proto/descriptors.binpb is missing
  */
 export function addReflection(
   server: Server,
@@ -73,9 +73,4 @@ function healthFile(): FileDescriptorProto {
     }
   }
   return file;
-}
-
-/** Returns a service's full name, such as `slipway.node.v1.NodeAgentService`. */
-export function serviceName(definition: ServiceDefinition): string {
-  return Object.values(definition)[0]?.path.split('/')[1] ?? '';
 }

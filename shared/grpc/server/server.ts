@@ -32,7 +32,7 @@ import { beforeEachStream } from './library-hooks.js';
 import { openListener } from './listener.js';
 import { dropLongDeadline } from './long-deadline.js';
 import { OpenCalls } from './open-calls.js';
-import { addReflection, serviceName } from './reflection.js';
+import { serviceName } from './service-name.js';
 
 export interface ServedService {
   readonly definition: ServiceDefinition;
@@ -140,6 +140,8 @@ const nameRequestLimits = { maxRequestBytes: 1024, maxRequests: 1000 } as const;
  *   has no access rule
  */
 export async function startServer(options: StartServerOptions): Promise<RunningServer> {
+  // The agent has no reflection, and should not hold its library and the descriptors in memory.
+  const reflection = options.reflection === false ? undefined : await import('./reflection.js');
   const listenAt = options.listen === undefined ? undefined : parseHostPort(options.listen);
   const { services, log, clock = systemClock } = options;
   const { authenticator } = options;
@@ -182,9 +184,9 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
   const healthDefinition = health.addTo(server, calls);
   access.addAll(healthDefinition, 'OPEN');
   limits.add(healthDefinition, {}, nameRequestLimits);
-  if (options.reflection ?? true) {
+  if (reflection !== undefined) {
     const served = [...services.map(({ definition }) => definition), healthDefinition];
-    for (const definition of addReflection(server, calls, served)) {
+    for (const definition of reflection.addReflection(server, calls, served)) {
       access.addAll(definition, roles);
       limits.add(definition, {}, nameRequestLimits);
     }
