@@ -6,10 +6,20 @@ import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { Command } from 'commander';
-import { build } from 'esbuild';
+import { type BuildOptions, build } from 'esbuild';
 
 const main = 'dist/client/index.js';
 const types = 'dist/client/index.d.ts';
+
+/** Has a second dist/ in CommonJS, for loaders such as Jest's that cannot require an ES module. */
+const commonJs = 'commonjs';
+
+const clientOnly = {
+  entryPoints: [main],
+  bundle: true,
+  platform: 'node',
+  packages: 'external',
+} satisfies BuildOptions;
 
 const options = new Command('npm run package:client --')
   .description('Builds the npm package slipway-client, and prints its path.')
@@ -23,9 +33,9 @@ const staging = mkdtempSync(join(tmpdir(), 'slipway-client-'));
 
 try {
   const { modules, packages } = await traceImports();
-  // The files keep their paths, because the client finds proto/descriptors.binpb relative to its own location.
-  for (const path of [...modules, ...declarations(), ...contracts(), 'LICENSE'])
-    cpSync(path, join(staging, path));
+  const typeFiles = declarations();
+  for (const path of [...modules, ...typeFiles, ...contracts(), 'LICENSE']) cpSync(path, join(staging, path));
+  await writeCommonJs(join(staging, commonJs), typeFiles);
   cpSync('packaging/client/README.md', join(staging, 'README.md'));
   writeFileSync(join(staging, 'package.json'), `${JSON.stringify(manifest(packages), undefined, 2)}\n`);
   mkdirSync(out, { recursive: true });
@@ -37,20 +47,19 @@ try {
 
 /** Returns the compiled modules that the client loads, and the names of the npm packages that they import. */
 async function traceImports(): Promise<{ modules: string[]; packages: string[] }> {
-  const { metafile } = await build({
-    entryPoints: [main],
-    bundle: true,
-    platform: 'node',
-    format: 'esm',
-    packages: 'external',
-    write: false,
-    metafile: true,
-  });
+  const { metafile } = await build({ ...clientOnly, format: 'esm', write: false, metafile: true });
   const packages = Object.values(metafile.inputs)
     .flatMap(({ imports }) => imports)
     .filter(({ external, path }) => external && !isBuiltin(path))
     .map(({ path }) => path.replace(/^((@[^/]+\/)?[^/]+).*/, '$1'));
   return { modules: Object.keys(metafile.inputs), packages: [...new Set(packages)].toSorted() };
+}
+
+/** Writes the client as one CommonJS module, with declarations that TypeScript also reads as CommonJS. */
+async function writeCommonJs(directory: string, typeFiles: readonly string[]): Promise<void> {
+  await build({ ...clientOnly, format: 'cjs', outfile: join(directory, main) });
+  for (const path of typeFiles) cpSync(path, join(directory, path));
+  writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }\n');
 }
 
 /** Returns the declaration files that the client's types need. */
@@ -84,7 +93,12 @@ function manifest(packages: readonly string[]): object {
     type,
     main,
     types,
-    exports: { '.': `./${main}`, './proto/*': './proto/*', './package.json': './package.json' },
+    exports: {
+      // With module-sync, Node.js gives require() the same module as import, so that instanceof works across both.
+      '.': { 'module-sync': `./${main}`, require: `./${commonJs}/${main}`, default: `./${main}` },
+      './proto/*': './proto/*',
+      './package.json': './package.json',
+    },
     engines,
     dependencies: Object.fromEntries(packages.map((name) => [name, dependencies[name]])),
   };

@@ -18,7 +18,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { errorCode, messageOf } from '../errors.js';
+import { errorCode, isError, messageOf } from '../errors.js';
 import { copyMetadata, haveAcls, withoutGroupAccess } from './metadata.js';
 
 export interface Attributes {
@@ -47,7 +47,7 @@ export function withPinnedParent<T>(path: string, action: (pinned: string) => T)
     try {
       return action(`${pinned}/${basename(path)}`);
     } catch (error) {
-      if (error instanceof Error) error.message = messageOf(error).replaceAll(`${pinned}/`, `${directory}/`);
+      if (isError(error)) error.message = messageOf(error).replaceAll(`${pinned}/`, `${directory}/`);
       throw error;
     }
   });

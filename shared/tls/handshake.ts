@@ -9,6 +9,7 @@ import {
   type TLSSocket,
 } from 'node:tls';
 import type { Clock } from '../async/clock.js';
+import { isError } from '../errors.js';
 
 /** The minimum TLS version for all connections. */
 export const minVersion = 'TLSv1.3';
@@ -51,7 +52,7 @@ export function clientHandshake(
         verify(secured);
         if (secured.alpnProtocol !== 'h2') throw new Error('the peer does not speak HTTP/2 over TLS');
       } catch (error) {
-        fail(error instanceof Error ? error : new Error(String(error)));
+        fail(isError(error) ? error : new Error(String(error)));
         return;
       }
       timer.cancel();

@@ -5,7 +5,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import type { Problem } from '../config-error.js';
 import { ConfigError } from '../config-error.js';
-import { messageOf } from '../errors.js';
+import { isError, messageOf } from '../errors.js';
 import {
   containsAuthority,
   hasKeyOf,
@@ -210,6 +210,6 @@ function nameOf(subject: string): string {
 }
 
 function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
+  if (!isError(error)) return String(error);
   return 'reason' in error && typeof error.reason === 'string' ? error.reason : error.message;
 }

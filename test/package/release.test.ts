@@ -58,8 +58,14 @@ describe.skipIf(lacksTools)('the release folder (needs rpmbuild)', () => {
     const archive = `slipway-client-${version}.tgz`;
     const files = (await run(folder, 'tar', '-tzf', archive)).trim().split('\n');
     const protos = (await run(projectRoot(), 'git', 'ls-files', 'proto/*.proto')).trim().split('\n');
-    const others = ['LICENSE', 'README.md', 'package.json', 'proto/descriptors.binpb'];
-    const compiled = /^package\/dist\/(client|shared)\/.*\.(js|d\.ts)$/;
+    const others = [
+      'LICENSE',
+      'README.md',
+      'package.json',
+      'commonjs/package.json',
+      'proto/descriptors.binpb',
+    ];
+    const compiled = /^package\/(commonjs\/)?dist\/(client|shared)\/.*\.(js|d\.ts)$/;
     expect(files.filter((path) => !compiled.test(path)).toSorted()).toEqual(
       [...others, ...protos].map((path) => `package/${path}`).toSorted(),
     );

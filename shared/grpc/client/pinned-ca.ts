@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createSecureContext, type TLSSocket } from 'node:tls';
 import type { Clock } from '../../async/clock.js';
-import { errorCode } from '../../errors.js';
+import { errorCode, isError } from '../../errors.js';
 import { pemCertificates } from '../../tls/certificate-chain.js';
 import { clientHandshake, minVersion, presentedChain } from '../../tls/handshake.js';
 import { type CaPin, pinnedAuthorities } from '../../trust/ca-pin.js';
@@ -68,7 +68,7 @@ export class PinnedCa {
 
   /** Records a failed handshake. After a certificate error, the CA may have been renewed. */
   failed(error: unknown): void {
-    const code = errorCode(error instanceof Error ? error.cause : undefined) ?? '';
+    const code = errorCode(isError(error) ? error.cause : undefined) ?? '';
     if (/CERT|SIGNATURE/.test(code)) this.#isStale = true;
   }
 
