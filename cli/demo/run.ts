@@ -3,6 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { LmdbLoadError, loadLmdb } from '../../services/provisioner/offline/lmdb.js';
 import { messageOf } from '../../shared/errors.js';
 import { count } from '../../shared/text.js';
 import { projectRoot } from '../files/project-root.js';
@@ -31,6 +32,7 @@ interface Scenario {
 export async function runDemo(args: readonly string[], command: DemoCommand): Promise<0 | 1 | 2> {
   const options = readOptions(args);
   if (typeof options === 'number') return options;
+  if (!canOpenEventLog()) return 1;
   const scenario = options.rehearsal
     ? await rehearsalOf(options, options.rehearsal)
     : standardDemo(options, command);
@@ -56,6 +58,18 @@ export async function runDemo(args: readonly string[], command: DemoCommand): Pr
   }
   printLine(`the service logs and node files were kept in ${directory}`);
   return 1;
+}
+
+/** Prints the reason if the provisioner could not start on this host. */
+function canOpenEventLog(): boolean {
+  try {
+    loadLmdb();
+    return true;
+  } catch (error) {
+    if (!(error instanceof LmdbLoadError)) throw error;
+    process.stderr.write(`${error.message}\n`);
+    return false;
+  }
 }
 
 function standardDemo(options: DemoOptions, command: DemoCommand): Scenario {

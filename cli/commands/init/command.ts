@@ -3,9 +3,12 @@
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { contextNameRule, isContextName } from '../../../client/contexts.js';
+import { loadLmdb } from '../../../services/provisioner/offline/lmdb.js';
+import { ignoreErrors } from '../../../shared/errors.js';
 import { parseIp } from '../../../shared/net/addresses.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { UsageError } from '../../command-error.js';
+import { storeOf } from '../../site/backup/site-store.js';
 import { contextOf, operatorContext, saveSiteContext } from '../../site/context.js';
 import { createSite } from '../../site/create/create-site.js';
 import { type Host, parseHost } from '../../site/hosts.js';
@@ -95,6 +98,8 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
   if (options.systemd) assertSystemdSite(directory);
   const site = resolve(directory);
   const runtime = chooseRuntime(directory, options);
+  // Fail before the first file is written if the provisioner could not start.
+  if (needsEventLogHere(site, runtime, terminal)) loadLmdb();
   const isReplaced = isSite(directory);
   const created = await createSite({
     directory,
@@ -133,6 +138,12 @@ function chooseRuntime(directory: string, { systemd, compose, kubernetes }: Opti
   if (kubernetes) return 'kubernetes';
   if (compose || layoutOf(directory) === 'compose') return 'compose';
   return isOnKubernetes(directory) ? 'kubernetes' : 'manual';
+}
+
+/** A container brings its own libraries, and a cluster keeps its events in PostgreSQL. */
+function needsEventLogHere(site: string, runtime: Runtime, terminal: Terminal): boolean {
+  if (runtime === 'compose' || runtime === 'kubernetes') return false;
+  return ignoreErrors(() => storeOf(site, terminal).url) === undefined;
 }
 
 function parseHostOption(text: string): Host {

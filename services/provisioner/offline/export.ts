@@ -3,6 +3,7 @@
 import { messageOf } from '../../../shared/errors.js';
 import type { RestoreTarget } from '../restore/pending-restore.js';
 import { hasKeyedJournal } from '../store/local/keyed-journal.js';
+import { LmdbLoadError } from '../store/local/lmdb-library.js';
 import { hasEmbeddedLog, LogInUseError, openExistingStore } from '../store/local/open.js';
 import { PauseFile } from '../store/local/pause-file.js';
 import { withJournals } from '../store/local/scan-journals.js';
@@ -29,7 +30,11 @@ export function hasStore(dataDir: string): boolean {
   return hasEmbeddedLog(dataDir) || hasKeyedJournal(dataDir);
 }
 
-/** Exports data_dir. If the event log cannot be opened, it exports the rest and returns the cause. */
+/**
+ * Exports data_dir. If the event log is locked or unusable, it exports the rest and returns the cause.
+ *
+ * @throws LmdbLoadError
+ */
 export async function exportFromDataDir(
   store: RestoreTarget,
   sink: SnapshotSink,
@@ -38,6 +43,7 @@ export async function exportFromDataDir(
   const { dataDir } = store;
   let whyNoEvents: string | undefined;
   const log = await openExistingStore(store).catch((error: unknown) => {
+    if (error instanceof LmdbLoadError) throw error;
     whyNoEvents =
       error instanceof LogInUseError ? 'the running provisioner has locked them' : messageOf(error);
     return undefined;

@@ -23,6 +23,7 @@ import { loadPendingRestore } from '../restore/pending-restore.js';
 import { openStores, type Stores } from '../startup/open-stores.js';
 import { openTrust } from '../startup/trust.js';
 import type { KeyedStore } from '../store/keyed-store.js';
+import { loadLmdb } from '../store/local/lmdb-library.js';
 import type { Progress } from '../store/transfer.js';
 import { readDigestKeyFile } from '../updates/deliveries/digest-key.js';
 
@@ -68,8 +69,13 @@ export interface Inspection {
   readonly profiles: ProfileFacts | undefined;
 }
 
-/** Continues after a failure, so that one run reports all problems. */
+/**
+ * Continues after a failure, so that one run reports all problems.
+ *
+ * @throws LmdbLoadError, which is a problem of this host and not of the backup
+ */
 export async function inspectRestore(settings: Settings, context: InspectionContext): Promise<Inspection> {
+  loadLmdb();
   await checkCredentials(settings, context);
   const stores = await attempt(context, 'the store', () => openRestoredStore(settings, context));
   try {

@@ -8,6 +8,7 @@ import { messageOf } from '../../../../shared/errors.js';
 import { processUser } from '../../../../shared/files/process-user.js';
 import { assertWritableFolder } from '../../../../shared/files/writable.js';
 import { StartError } from '../../../../shared/process/start-error.js';
+import { LmdbLoadError, loadLmdb } from './lmdb-library.js';
 
 /** @throws StartError if the folder cannot be created or is not writable */
 export async function prepareDataDir(folder: string): Promise<void> {
@@ -28,12 +29,13 @@ export function findDataDirProblem(
   { isEmbedded }: { readonly isEmbedded: boolean },
 ): string | undefined {
   try {
+    if (isEmbedded) loadLmdb();
     assertWritableFolder(folder);
     const files = isEmbedded ? embeddedFiles.map((name) => join(folder, name)) : [];
     for (const file of files.filter(existsSync)) closeSync(openSync(file, 'r+'));
     return undefined;
   } catch (error) {
-    return describe(folder, error);
+    return error instanceof LmdbLoadError ? error.message : describe(folder, error);
   }
 }
 

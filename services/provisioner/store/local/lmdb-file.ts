@@ -1,7 +1,8 @@
 // Opens the event log's LMDB environment, detects other processes that use it, and stores the log's origin.
 
-import { type Database, open, type RootDatabase } from 'lmdb';
+import type { Database, RootDatabase } from 'lmdb';
 import { tryParseJson } from '../../../../shared/json.js';
+import { loadLmdb } from './lmdb-library.js';
 import type { LogOrigin } from './origin.js';
 import type { Extent } from './preallocator.js';
 
@@ -24,8 +25,9 @@ export class LmdbFile {
   readonly folder: string;
   readonly root: RootDatabase<Buffer, string>;
 
-  /** @throws LMDB's error if the file is not an LMDB file */
+  /** @throws LmdbLoadError, or LMDB's error if the file is not an LMDB file */
   constructor(folder: string) {
+    const { open } = loadLmdb();
     this.folder = folder;
     // Sync before a commit resolves, and make each explicit batch one transaction.
     const safety = { overlappingSync: false, eventTurnBatching: false } as const;

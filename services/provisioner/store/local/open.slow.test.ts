@@ -10,12 +10,12 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { open as openLmdb } from 'lmdb';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { usedBytes } from '../../../../test/support/log-file.js';
 import type { LogStore } from '../log-store.js';
 import { eventRecord } from '../record.js';
+import { loadLmdb } from './lmdb-library.js';
 import { type OpenOptions, openStore } from './open.js';
 
 let dataDir: string;
@@ -105,14 +105,18 @@ describe('the file of the event log', () => {
   });
 
   it('is quarantined if it belongs to another program', async () => {
-    const root = openLmdb({ path: join(dataDir, 'events'), noSubdir: false, overlappingSync: false });
+    const root = loadLmdb().open({ path: join(dataDir, 'events'), noSubdir: false, overlappingSync: false });
     await root.put('anything', 1);
     await root.close();
     await expectNewLog(/not an event log/);
   });
 
   it('is left untouched if it has a newer format', async () => {
-    const root = openLmdb({ path: join(dataDir, 'events'), encoding: 'binary', overlappingSync: false });
+    const root = loadLmdb().open({
+      path: join(dataDir, 'events'),
+      encoding: 'binary',
+      overlappingSync: false,
+    });
     await root.put('origin', Buffer.from('{"format":2,"logId":"x","site":"lab"}'));
     await root.close();
     await expectUntouched(open, /in format 2/);

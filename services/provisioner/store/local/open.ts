@@ -17,6 +17,7 @@ import { type HighWaterMark, readHighWaterMark } from './high-water-mark.js';
 import { inspect as inspectInChildProcess } from './inspection/inspect.js';
 import type { InspectionResult } from './inspection/result.js';
 import { LmdbFile } from './lmdb-file.js';
+import { loadLmdb } from './lmdb-library.js';
 import { LmdbStore } from './lmdb-store.js';
 import { format, isDamage, UnusableError, validateOrigin } from './origin.js';
 
@@ -87,6 +88,8 @@ export async function openExistingStore(options: OpenOptions): Promise<LogStore>
 
 async function openIn(folder: string, options: OpenOptions, copies: CopyPolicy): Promise<LogStore> {
   const { site, log, inspect = inspectInChildProcess } = options;
+  // Without the library, a log can be neither created nor checked, so no file may change.
+  loadLmdb();
   const check = await checkFile(folder);
   await makeLockFile(folder);
   if (check.kind === 'DAMAGED') {

@@ -9,6 +9,7 @@ import { makeLockFile, tryToWrite } from '../local/disk.js';
 import { createKeyedJournal, extendKeyedJournal } from '../local/keyed-journal.js';
 import { hasKeyedData } from '../local/keyed-scan.js';
 import { LmdbFile } from '../local/lmdb-file.js';
+import { LmdbLoadError } from '../local/lmdb-library.js';
 import { LmdbStore } from '../local/lmdb-store.js';
 import {
   LogInUseError,
@@ -45,7 +46,7 @@ const phases = { building: 'restore.new', committed: 'restore.ready', cleared: '
  * Locks data_dir if its log is intact. The stores may be damaged.
  *
  * @param use receives false if the stores are empty
- * @throws StartError if a provisioner is running
+ * @throws StartError if a provisioner is running, or this host cannot open the log
  */
 export async function withOldStores<T>(
   options: OpenOptions,
@@ -53,6 +54,7 @@ export async function withOldStores<T>(
 ): Promise<T> {
   const { dataDir } = options;
   const log = await openExistingStore(options).catch((error: unknown) => {
+    if (error instanceof LmdbLoadError) throw error;
     if (error instanceof LogInUseError)
       throw new StartError(`a provisioner is running on ${dataDir}; stop it first`);
     return undefined;

@@ -4,6 +4,7 @@
 import { messageOf } from '../../../../../shared/errors.js';
 import { ignoreReloadSignals } from '../../../../../shared/process/early-signals.js';
 import { errnoOf } from '../errno.js';
+import { LmdbLoadError } from '../lmdb-library.js';
 import { readFailedExitCode } from './result.js';
 
 // Log rotation may signal the whole process group.
@@ -15,5 +16,6 @@ try {
   process.stdout.write(JSON.stringify(await checkLog(folder, site)));
 } catch (error) {
   process.stderr.write(messageOf(error));
-  process.exitCode = errnoOf(error) === undefined ? readFailedExitCode : 1;
+  const isHostFailure = error instanceof LmdbLoadError || errnoOf(error) !== undefined;
+  process.exitCode = isHostFailure ? 1 : readFailedExitCode;
 }
