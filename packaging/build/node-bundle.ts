@@ -18,8 +18,12 @@ export const nodeBundle = {
   lineLimit: 200,
   // The notices are in LICENSE.third-party.
   legalComments: 'none',
-  // Its default build passes `require` as an argument, which hides its imports from the bundler.
-  alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
+  alias: {
+    // Its default build passes `require` as an argument, which hides its imports from the bundler.
+    'jsonc-parser': 'jsonc-parser/lib/esm/main.js',
+    // Its default build inlines its dependencies, without their versions and licenses.
+    tar: 'tar/raw',
+  },
   banner: { js: commonJsShim },
   metafile: true,
   logLevel: 'warning',

@@ -22,6 +22,8 @@ const bundles: Readonly<Record<string, Bundle>> = {
   agent: service('agent'),
   'mock-node': service('mock-node'),
   'log-inspection': { entryPoints: { main: 'services/provisioner/store/local/inspection/main' } },
+  spawner: { entryPoints: { main: 'services/provisioner/configuration/helper/spawner/main' } },
+  'follow-launcher': { entryPoints: { main: 'cli/demo/launch/follow-launcher' } },
   facts: { entryPoints: { main: 'services/agent/platform/collect-facts' } },
 };
 
@@ -82,8 +84,6 @@ async function writeBundle(name: string, { entryPoints, exported }: Bundle): Pro
     outdir,
     // Code behind an `import()` goes into a file of its own, so it is parsed only when it is needed.
     splitting: true,
-    // It has a native addon.
-    external: ['lmdb'],
     sourcemap: true,
     sourcesContent: false,
     plugins: [useServiceBundles, keepModuleUrls],

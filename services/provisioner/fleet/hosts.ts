@@ -1,9 +1,8 @@
 // The host table and all state transitions. Making every transition here keeps the queue, the counts and the timers
 // consistent with each host's state.
 
-import { createRequire } from 'node:module';
-import type sortedBtree from 'sorted-btree';
 import type { Clock } from '../../../shared/async/clock.js';
+import { BTree } from '../../../shared/btree.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { EventSink, QueueCause, ReleaseCause } from '../model/event.js';
 import type { RunInProgress } from '../run/run.js';
@@ -11,9 +10,6 @@ import type { HostState } from './admission.js';
 import { Drops } from './drops.js';
 import type { Deadline, Host, HostStateData } from './host.js';
 import { RunQueue } from './run-queue.js';
-
-// Node.js and Vitest disagree on the default export of a CommonJS package; require() works in both.
-const { default: BTree }: typeof sortedBtree = createRequire(import.meta.url)('sorted-btree');
 
 const releaseMessages: Readonly<Record<ReleaseCause, string>> = {
   HOLD_OVER: 'the hold expired; the next sighting admits the node again',

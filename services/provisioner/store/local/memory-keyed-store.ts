@@ -1,7 +1,6 @@
 // A keyed store in memory, with one writer that commits in batches. The keyed journal adds persistence to it.
 
-import { createRequire } from 'node:module';
-import type sortedBtree from 'sorted-btree';
+import { BTree } from '../../../../shared/btree.js';
 import { partitionOf } from '../../model/partition.js';
 import {
   type CounterRow,
@@ -13,9 +12,6 @@ import {
 } from '../keyed-rows.js';
 import type { KeyedEntry, KeyedStore, PutOptions, PutResult } from '../keyed-store.js';
 import { StoreError } from '../log-store.js';
-
-// Node.js and Vitest disagree on the default export of a CommonJS package; require() works in both.
-const { default: BTree }: typeof sortedBtree = createRequire(import.meta.url)('sorted-btree');
 
 /** One transaction. */
 export interface KeyedChange {
@@ -33,7 +29,7 @@ interface Write extends PutOptions {
 }
 
 export class MemoryKeyedStore implements KeyedStore<string> {
-  readonly #spaces = new Map<string, sortedBtree.default<string, KeyedRow>>();
+  readonly #spaces = new Map<string, BTree<string, KeyedRow>>();
   readonly #counters = new Map<string, number>();
   readonly #waiting: Write[] = [];
   #writer = Promise.resolve();

@@ -1,7 +1,6 @@
 // A node record store in memory. The record journal adds persistence to it.
 
-import { createRequire } from 'node:module';
-import type sortedBtree from 'sorted-btree';
+import { BTree } from '../../../../shared/btree.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { RecordOrder, SortCursor } from '../../model/node-order.js';
 import type { NodeFilter, NodeRecord } from '../../model/node-record.js';
@@ -15,9 +14,6 @@ import type {
 } from '../node-record-store.js';
 import { matcherOf } from './record-filter.js';
 import { type PagedRecords, RecordPager } from './record-order.js';
-
-// Node.js and Vitest disagree on the default export of a CommonJS package; require() works in both.
-const { default: BTree }: typeof sortedBtree = createRequire(import.meta.url)('sorted-btree');
 
 /** Every method takes effect before it returns its promise. */
 export class MemoryRecordStore implements NodeRecordStore {
