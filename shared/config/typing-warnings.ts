@@ -33,7 +33,9 @@ function warningAbout(value: string, path: string, format: unknown): string | un
     return `variables are not expanded, so the value is used as written; set ${variableOf(path)} in the environment instead`;
   }
   if (value.includes('\ufffd')) return 'contains bytes that are not valid UTF-8; save the file as UTF-8';
-  if (/^[“‘„].*[”’“]$/s.test(value)) return 'the typographic quotes are part of the value; use " or \'';
+  // Typographic quotes. One such character in a regular expression would double the memory of a bundle's source.
+  if (/^[\u201c\u2018\u201e].*[\u201d\u2019\u201c]$/s.test(value))
+    return 'the typographic quotes are part of the value; use " or \'';
   if (format === 'secret' && /^(["']).*\1$/s.test(value)) return 'the quotes are part of the value';
   return format === 'duration' ? monthWarning(value) : undefined;
 }
