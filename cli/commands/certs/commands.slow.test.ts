@@ -57,6 +57,21 @@ describe('slipway certs dev', () => {
     expect(added.verify(certificate(folder, 'ca').publicKey)).toBe(true);
   });
 
+  test('gives an additional certificate the role of its flag, and keeps none with another role', async () => {
+    const folder = await createCertificates('--admin', 'admin', '--operator', 'ui', '--viewer', 'cmdb');
+    const holders = { admin: 'admin', operator: 'ui', viewer: 'cmdb' };
+    const before = contents(folder);
+    for (const [held, name] of Object.entries(holders)) {
+      expect(certificate(folder, name).subjectAltName?.split(', ').at(-1)).toBe(`URI:slipway:role:${held}`);
+      for (const asked of Object.keys(holders)) {
+        const { code } = await slipway(['certs', 'dev', folder, `--${asked}`, name]);
+        expect(code, `${name} as ${asked}`).toBe(asked === held ? 0 : 1);
+      }
+    }
+    expect((await slipway(['certs', 'dev', folder, '--admin', 'new', '--viewer', 'new'])).code).toBe(2);
+    expect(contents(folder)).toEqual(before);
+  });
+
   test('puts the right role, hosts and key usages in each certificate', async () => {
     const folder = await createCertificates(
       '--host',

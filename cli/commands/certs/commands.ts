@@ -3,6 +3,8 @@
 import { X509Certificate } from 'node:crypto';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
+import { type PersonRole, personRoles } from '../../../shared/tls/roles.js';
+import { UsageError } from '../../command-error.js';
 import { makeDevelopmentCertificates } from '../../site/certs/development.js';
 import { dayMs, periodOf } from '../../site/certs/lifetimes.js';
 import { siteDirectories, siteFiles } from '../../site/file-table.js';
@@ -27,10 +29,16 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
     .argument('<DIR>', 'output directory, created if missing')
     .option('--days <N>', 'validity of the certificates in days', parseDays, defaultDays)
     .option('--host <NAME>', 'additional host name or IP address of the services (repeatable)', collectHost)
+    .option('--admin <NAME>', 'additional admin certificate (repeatable)', collectName)
     .option(
       '--operator <NAME>',
       'additional operator certificate, such as one for the dashboard (repeatable)',
-      (name: string, before: readonly string[] = []) => [...before, validateOperator(name)],
+      collectName,
+    )
+    .option(
+      '--viewer <NAME>',
+      'additional viewer certificate, such as one for a subscriber (repeatable)',
+      collectName,
     )
     .option('--force', 'renew the certificates, keeping the existing CA')
     .addHelpText('after', notes)
@@ -40,7 +48,7 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
         directory,
         days: options.days,
         hosts: options.host ?? [],
-        operators: options.operator ?? [],
+        clients: clientsOf(options),
         force: options.force === true,
         revocations: isSite(site) ? siteRevocations(site, terminal) : undefined,
         now: terminal.now(),
@@ -57,22 +65,21 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
     });
 }
 
-interface DevOptions {
+interface DevOptions extends Partial<Record<PersonRole, readonly string[]>> {
   readonly days: number;
   readonly host?: readonly string[];
-  readonly operator?: readonly string[];
   readonly force?: true;
 }
 
 const notes = `
 Existing files are kept, and only missing ones are created. If an existing certificate was not issued by the CA
-in DIR or does not cover every --host, the command fails without changes.
+in DIR, does not cover every --host or has another role than its flag, the command fails without changes.
 
 --force renews all certificates and keys, which services reload without a restart. It never replaces the CA,
 because provisioning tokens pin it. "slipway certs renew" extends the CA, and "slipway ca rotate" replaces it.
 If ca.pem has several certificates, the one that matches ca-key.pem issues.
 A renewed certificate keeps its host names. To drop one, remove the certificate first.
-An additional operator certificate is renewed only if --operator names it again.
+An additional certificate is renewed only if a flag names it again.
 
 Anyone with ca-key.pem can issue a certificate for any role. To create a site, use "slipway init".
 `;
@@ -84,7 +91,20 @@ function parseDays(text: string): number {
   return days;
 }
 
-function validateOperator(name: string): string {
+/** @throws UsageError if a name has two roles */
+function clientsOf(options: DevOptions): Map<string, PersonRole> {
+  const clients = new Map<string, PersonRole>();
+  for (const role of personRoles) {
+    for (const name of new Set(options[role])) {
+      if (clients.has(name))
+        throw new UsageError(`--${clients.get(name)} and --${role} both name ${name}; choose one role`);
+      clients.set(name, role);
+    }
+  }
+  return clients;
+}
+
+function collectName(name: string, before: readonly string[] = []): string[] {
   // A name that ends in -key would be another certificate's key file.
   if (!/^[a-z0-9][a-z0-9._-]{0,63}$/.test(name) || name.endsWith('-key'))
     throw new InvalidArgumentError(
@@ -92,5 +112,5 @@ function validateOperator(name: string): string {
     );
   if (siteFiles.some(({ path }) => path === `${siteDirectories.certificates}/${name}.pem`))
     throw new InvalidArgumentError('One of the standard certificates has that name.');
-  return name;
+  return [...before, name];
 }

@@ -5,7 +5,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
 import { issuedDirectory } from '../../../shared/tls/issued-directory.js';
-import { type Role, roleUris } from '../../../shared/tls/roles.js';
+import { type PersonRole, type Role, roleUris } from '../../../shared/tls/roles.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
 import {
   type IssuedCertificate,
@@ -33,8 +33,8 @@ export interface DevelopmentOptions {
   readonly days?: number;
   /** Host names and IP addresses of the services, in addition to localhost and their certificates' current names. */
   readonly hosts: readonly string[];
-  /** Names of additional certificates with the operator role. */
-  readonly operators?: readonly string[];
+  /** The roles of additional client certificates, by name. */
+  readonly clients?: ReadonlyMap<string, PersonRole>;
   /** Issues the certificate `operator` for an admin. Without it, a renewed certificate keeps its role unless it is revoked. */
   readonly grantsAdmin?: boolean;
   /** Renews existing certificates. The CA is always kept. */
@@ -84,6 +84,7 @@ export async function makeDevelopmentCertificates(
       existing: await inspectCertificate(directory, member.name, {
         authority: authority.certificatePem,
         hosts: member.isService ? options.hosts : [],
+        role: options.clients?.get(member.name),
         now: options.now,
       }),
     })),
@@ -136,14 +137,12 @@ export async function makeDevelopmentCertificates(
   return { directory, authority: { name: 'ca', state, certificatePem }, members: results };
 }
 
-async function wantedMembers({ directory, operators, grantsAdmin }: DevelopmentOptions): Promise<Member[]> {
+async function wantedMembers({ directory, clients, grantsAdmin }: DevelopmentOptions): Promise<Member[]> {
   const isAdmin = grantsAdmin || (await isAdminCertificate(directory, 'operator'));
   const standard = members.map(
     (member): Member => ({ ...member, role: member.name === 'operator' && isAdmin ? 'admin' : member.name }),
   );
-  const additional = [...new Set(operators)].map(
-    (name): Member => ({ name, isService: false, role: 'operator' }),
-  );
+  const additional = [...(clients ?? [])].map(([name, role]): Member => ({ name, isService: false, role }));
   return [...standard, ...additional];
 }
 

@@ -6,7 +6,12 @@ import { errorCode, ignoreErrors } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
 import { pemCertificates, tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
 import { readCertificate } from '../../../shared/tls/certificate-facts.js';
-import { compileRoles, defaultRolePatterns } from '../../../shared/tls/roles.js';
+import {
+  compileRoles,
+  defaultRolePatterns,
+  type PersonRole,
+  personRoles,
+} from '../../../shared/tls/roles.js';
 import type { IssuedCertificate } from '../../../shared/trust/issue-certificate.js';
 import { siteDirectories } from '../file-table.js';
 import { parseHost } from '../hosts.js';
@@ -31,6 +36,8 @@ export interface ExpectedCertificate {
   /** PEM of the CA that must have issued the certificate, if the folder has a CA. */
   readonly authority: string | undefined;
   readonly hosts: readonly string[];
+  /** If undefined, any role is accepted. */
+  readonly role?: PersonRole | undefined;
   readonly now: Date;
 }
 
@@ -100,6 +107,8 @@ export async function inspectCertificate(
   }
   const uncovered = expected.hosts.filter((host) => !coversHost(certificate, host));
   if (uncovered.length > 0) return unusable(`${paths.certificate} does not cover ${uncovered.join(', ')}`);
+  if (expected.role !== undefined && personRoleOf(certificate) !== expected.role)
+    return unusable(`${paths.certificate} does not have the ${expected.role} role`);
   return { kind: 'VALID', certificatePem };
 }
 
@@ -113,8 +122,14 @@ export async function namesOf(directory: string, name: string): Promise<string[]
 /** Returns true if an existing certificate, even an expired one, was issued for an admin. */
 export async function isAdminCertificate(directory: string, name: string): Promise<boolean> {
   const certificate = tryParseCertificate((await readIfExists(pathsOf(directory, name).certificate)) ?? '');
-  const names = ignoreErrors(() => certificate && readCertificate(certificate.raw).names) ?? [];
-  return compileRoles(defaultRolePatterns)(names).has('admin');
+  return certificate !== undefined && personRoleOf(certificate) === 'admin';
+}
+
+/** Returns the widest role that the default patterns grant. */
+function personRoleOf(certificate: X509Certificate): PersonRole | undefined {
+  const names = ignoreErrors(() => readCertificate(certificate.raw).names) ?? [];
+  const granted = compileRoles(defaultRolePatterns)(names);
+  return personRoles.find((role) => granted.has(role));
 }
 
 /** Returns the paths of a certificate and its key. A compose site keeps some of its certs/ in the mounts. */
