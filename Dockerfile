@@ -12,23 +12,16 @@ RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund && npm cache clean -
 
 FROM dependencies AS build
 COPY . .
-# Reuses the checkout's dist/ if it was built from exactly these sources. Its modes depend on the builder's umask.
-RUN if node packaging/build/is-current.js; then chmod -R u=rwX,go=rX dist; \
-    else npm ci --ignore-scripts --no-audit --no-fund && npm run build; fi
+# Reuses the checkout's dist/ if it was built from exactly these sources.
+RUN node packaging/build/is-current.js || { npm ci --ignore-scripts --no-audit --no-fund && npm run build; }
+RUN sh deploy/containers/assemble.sh /image
 
 FROM node:24-bookworm-slim AS runtime
 ENV NODE_ENV=production
 WORKDIR /slipway
 # A new volume mounted here inherits this owner and mode. A container with another user joins the group.
 RUN install -d -o node -g node -m 775 /var/lib/slipway
-COPY --from=dependencies /slipway/node_modules node_modules
-COPY package.json ./
-COPY proto proto
-# The helper of "slipway demo".
-COPY examples/helpers/minimal.sh examples/helpers/minimal.sh
-COPY deploy/containers/health.js health.js
-COPY deploy/containers/slipway /usr/local/bin/slipway
-COPY --from=build /slipway/dist dist
+COPY --from=build /image /
 USER node
 STOPSIGNAL SIGTERM
 
@@ -46,14 +39,16 @@ ENTRYPOINT ["node", "--max-semi-space-size=64", "dist/services/provisioner/main.
 
 FROM runtime AS mock-node
 EXPOSE 7430
-HEALTHCHECK --interval=10s --timeout=5s --start-period=15s CMD ["node", "health.js", "7430"]
+HEALTHCHECK --interval=10s --timeout=5s --start-period=15s CMD ["node", "/slipway/mock-node-health.js"]
 ENTRYPOINT ["node", "dist/services/mock-node/main.js"]
 
 FROM runtime AS cli
 USER root
-# "slipway profiles diff" reads git revisions.
-RUN apt-get update && apt-get install --yes --no-install-recommends git && rm -rf /var/lib/apt/lists/*
+# "slipway profiles diff" reads git revisions, and a pipeline fetches them over HTTPS.
+RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates git && \
+    apt-get clean && rm -rf /var/lib/apt/lists/*
 # Mount points for the volumes in docker-compose.yml.
-RUN install -d -o node -g node -m 700 /trust/authority /trust/discovery /trust/provisioner /trust/nodes /trust/dashboard
+RUN install -d -o node -g node -m 700 /trust/authority /trust/discovery /trust/provisioner /trust/nodes /trust/dashboard \
+    /trust/reset
 USER node
 ENTRYPOINT ["slipway"]

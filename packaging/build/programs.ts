@@ -10,8 +10,8 @@ type Entries = Readonly<Record<string, string>>;
 
 interface Bundle {
   /** The modules with which a process starts. */
-  readonly entryPoints: Entries;
-  /** The modules that another bundle imports. */
+  readonly entryPoints?: Entries;
+  /** The modules that another bundle, or another program, imports. */
   readonly exported?: Entries;
 }
 
@@ -25,6 +25,8 @@ const bundles: Readonly<Record<string, Bundle>> = {
   spawner: { entryPoints: { main: 'services/provisioner/configuration/helper/spawner/main' } },
   'follow-launcher': { entryPoints: { main: 'cli/demo/launch/follow-launcher' } },
   facts: { entryPoints: { main: 'services/agent/platform/collect-facts' } },
+  // The images have no compiled modules, so they offer this as the package's client.
+  client: { exported: { index: 'client/index' } },
 };
 
 /** These libraries read `../../proto` at run time, which for a bundled file is dist/proto. */
@@ -75,7 +77,7 @@ function service(name: string): Bundle {
   };
 }
 
-async function writeBundle(name: string, { entryPoints, exported }: Bundle): Promise<string[]> {
+async function writeBundle(name: string, { entryPoints = {}, exported }: Bundle): Promise<string[]> {
   const outdir = `dist/bundles/${name}`;
   const entries = Object.entries({ ...entryPoints, ...exported });
   const { metafile } = await build({
