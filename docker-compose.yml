@@ -1,56 +1,71 @@
-# A trial site. For a real one, use "slipway init DIR --compose" (docs/guides/deploy.md).
-# Runs discovery, the provisioner, the dashboard and five mock nodes:
+# The trial site: discovery, the provisioner, the dashboard and five mock nodes. See docs/guides/test-with-compose.md.
+# For a real site, use "slipway init DIR --compose" (docs/guides/deploy.md).
 #
-#   docker compose up --build        (or docker-compose up --build)
+#   docker compose up --build                             (or docker-compose up --build)
+#   docker compose exec admin slipway fleet               runs a command as an admin
+#   docker compose exec -T admin viewer-access | tar x    gives programs on this host a viewer's access
 #
-# The dashboard is at http://127.0.0.1:7450/. To print the token for its sign-in page:
-#
-#   docker compose exec dashboard cat /etc/slipway/trust/dashboard.token
-#
-# All gRPC traffic uses TLS. Development certificates, keys and the provisioning token are generated on first start.
-# Each node's name is bound to its node key, and the "identities" service prints the bindings.
-# To extract the operator's certificate for the slipway command (docs/reference/cli.md):
-#
-#   docker compose run -T --rm --no-deps --entrypoint sh certs -c 'cd certs && tar c ca.pem operator*' | tar x
-#
-# To add Prometheus (port 9090) and Grafana (port 3000), with the alerts and dashboard from deploy/:
-#
-#   docker compose --profile observability up --build
-#
-# Works with docker-compose 1.29 and with current Compose. Ports are published on 127.0.0.1 only. To change a
-# port, set its variable; 0 selects any free port, except for the dashboard, whose URL contains its port.
+# All gRPC traffic uses TLS, with development credentials that are generated on first start. Ports are published on
+# 127.0.0.1 only. The guide lists the variables. This file works with docker-compose 1.29 and with current Compose.
+
+x-hardened: &hardened
+  init: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+x-admin: &admin
+  <<: *hardened
+  image: slipway-cli
+  depends_on: &certs
+    certs:
+      condition: service_completed_successfully
+  environment:
+    SLIPWAY_PROVISIONER: provisioner:7420
+    SLIPWAY_DISCOVERY: discovery:7412
+    SLIPWAY_TLS_CA: /trust/authority/certs/ca.pem
+    SLIPWAY_TLS_CERT: /trust/authority/certs/admin.pem
+    SLIPWAY_TLS_KEY: /trust/authority/certs/admin-key.pem
+    # The addresses on the host, which "ready" and "viewer-access" print.
+    DASHBOARD_PORT: ${DASHBOARD_PORT:-7450}
+    PROVISIONER_PORT: ${PROVISIONER_PORT:-7420}
+    DISCOVERY_PORT: ${DISCOVERY_PORT:-7412}
+  working_dir: /etc/slipway/profiles
+  volumes:
+    - authority:/trust/authority:ro
+    # The scripts "ready" and "viewer-access", on the PATH.
+    - ./deploy/compose/trial:/usr/local/sbin:ro,z
+    - ./deploy/compose/profiles:/etc/slipway/profiles:ro,z
 
 services:
   # Runs on each start and generates any missing credentials.
   certs:
+    <<: *hardened
     build:
       context: .
       target: cli
     image: slipway-cli
-    init: true
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
     working_dir: /trust/authority
-    entrypoint: [sh, /make-trust.sh]
+    # "up" waits for this service, so an invalid MOCK_NODES makes it fail.
+    entrypoint: [sh, -c, "node-count >/dev/null && sh /make-trust.sh"]
+    environment:
+      MOCK_NODES: ${MOCK_NODES:-5}
     volumes:
-      - ./deploy/compose/make-trust.sh:/make-trust.sh:ro
+      - ./deploy/compose/make-trust.sh:/make-trust.sh:ro,z
+      - ./deploy/compose/trial:/usr/local/sbin:ro,z
       - authority:/trust/authority
       - discovery-trust:/trust/discovery
       - provisioner-trust:/trust/provisioner
       - nodes-trust:/trust/nodes
       - dashboard-trust:/trust/dashboard
+      - reset-trust:/trust/reset
 
   discovery:
+    <<: *hardened
     build:
       context: .
       target: discovery
     image: slipway-discovery
-    init: true
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
-    depends_on: &certs
-      certs:
-        condition: service_completed_successfully
+    depends_on: *certs
     environment:
       <<: &settings
         SLIPWAY_SITE: compose
@@ -78,19 +93,19 @@ services:
       net.ipv4.tcp_syn_retries: 2
 
   provisioner:
+    <<: *hardened
     build:
       context: .
       target: provisioner
     image: slipway-provisioner
-    init: true
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
     depends_on: *certs
     environment:
       <<: *settings
       SLIPWAY_TLS_CERT: /etc/slipway/trust/provisioner.pem
       SLIPWAY_TLS_KEY: /etc/slipway/trust/provisioner-key.pem
       SLIPWAY_DISCOVERY: discovery:7412
+      # One process serves all mock nodes, so more concurrent runs would only make its answers time out.
+      SLIPWAY_WORKERS: "4"
       # Each node gets a server token signed with this key.
       SLIPWAY_FEATURES_ED25519: "true"
       SLIPWAY_JWT_SIGNING_KEY: /etc/slipway/trust/site.seed
@@ -104,15 +119,17 @@ services:
       SLIPWAY_CERTIFICATES_CA_CERT: /etc/slipway/trust/node-ca.pem
       SLIPWAY_CERTIFICATES_CA_KEY: /etc/slipway/trust/node-ca-key.pem
       SLIPWAY_CERTIFICATES_SSH_CA_KEY: /etc/slipway/trust/ssh-ca-key.pem
+      # Mock nodes download nothing from the repository.
+      SLIPWAY_FEATURES_UPGRADES: "true"
+      SLIPWAY_UPGRADES_REPOSITORY: https://packages.example.net/
       # Runs for nodes that match no profile.
-      SLIPWAY_HELPER: sh /etc/slipway/helpers/org-issuer.sh
+      SLIPWAY_HELPER: ${HELPER_COMMAND:-sh /etc/slipway/helpers/org-issuer.sh}
       ORG_ISSUER_FILE: /etc/slipway/trust/site.public
     volumes:
       - provisioner-data:/var/lib/slipway
       - provisioner-trust:/etc/slipway/trust:ro
-      - ./deploy/compose/profiles:/etc/slipway/profiles:ro
-      # Mount your own helper here.
-      - ./examples/helpers:/etc/slipway/helpers:ro
+      - ./deploy/compose/profiles:/etc/slipway/profiles:ro,z
+      - ${HELPER_DIR:-./examples/helpers}:/etc/slipway/helpers:ro,z
     ports:
       - "127.0.0.1:${PROVISIONER_PORT:-7420}:7420"
       - "127.0.0.1:${PROVISIONER_MONITOR_PORT:-7421}:7421"
@@ -123,10 +140,8 @@ services:
 
   # Has its own operator certificate, so events name "dashboard" as the caller.
   dashboard:
+    <<: *hardened
     image: slipway-cli
-    init: true
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
     depends_on: *certs
     command:
       - ui
@@ -150,50 +165,46 @@ services:
       start_period: 15s
     restart: unless-stopped
 
-  # Five nodes in one container, each on its own port. Their state is stored in the container, so
-  # "up --force-recreate nodes" resets them. Their token is rebindable, so their new node keys replace the old ones.
+  # MOCK_NODES nodes in one container, which also holds their state, so "up --force-recreate nodes" resets them.
+  # "run nodes FLAGS" starts further nodes.
   nodes:
+    <<: *hardened
     build:
       context: .
       target: mock-node
     image: slipway-mock-node
-    init: true
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
     depends_on: *certs
+    entrypoint: [start-nodes]
+    working_dir: /var/lib/slipway
+    environment:
+      MOCK_NODES: ${MOCK_NODES:-5}
     volumes:
+      - ./deploy/compose/trial:/usr/local/sbin:ro,z
       - nodes-trust:/etc/slipway/trust:ro
-    command:
-      - --nodes=5
-      - --listen=0.0.0.0:7430
-      - --addresses=ports
-      - --discovery=discovery:7410
-      - --dir=/var/lib/slipway
-      - --jwt-file=/etc/slipway/trust/provisioning.jwt
-      - --node-key
-      - --monitor-port=7440
+      # An operator's certificate, with which start-nodes makes the site forget the earlier nodes.
+      - reset-trust:/etc/slipway/reset:ro
     ports:
       - "127.0.0.1:${NODES_MONITOR_PORT:-7440}:7440"
     stop_grace_period: 30s
     restart: unless-stopped
     ulimits: *limits
 
-  # Runs on each start, and prints the bindings once the five nodes have enrolled.
+  # Waits for "docker compose exec admin slipway COMMAND".
+  admin:
+    <<: *admin
+    entrypoint: [sleep, infinity]
+    restart: unless-stopped
+
+  # Prints the summary at the end of "up", and is healthy if all nodes were confirmed. It keeps running, because
+  # "up --wait" fails if a container exits.
   identities:
-    image: slipway-cli
-    init: true
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
-    depends_on: [provisioner, nodes]
-    entrypoint: [sh, /show-identities.sh, "5"]
-    environment:
-      SLIPWAY_PROVISIONER: provisioner:7420
-      SLIPWAY_TLS_CA: /trust/authority/certs/ca.pem
-      SLIPWAY_TLS_CERT: /trust/authority/certs/operator.pem
-      SLIPWAY_TLS_KEY: /trust/authority/certs/operator-key.pem
-    volumes:
-      - ./deploy/compose/show-identities.sh:/show-identities.sh:ro
-      - authority:/trust/authority:ro
+    <<: *admin
+    depends_on: [provisioner, nodes, dashboard, admin]
+    entrypoint: [sh, -c, "rm -f /tmp/ready; ready && touch /tmp/ready; exec sleep infinity"]
+    healthcheck:
+      test: [CMD, test, -e, /tmp/ready]
+      interval: 2s
+      retries: 300
 
   prometheus:
     image: prom/prometheus:v3.5.1
@@ -201,7 +212,7 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     volumes:
-      - ./deploy/prometheus:/etc/prometheus:ro
+      - ./deploy/prometheus:/etc/prometheus:ro,z
       - prometheus-data:/prometheus
     ports:
       - "127.0.0.1:${PROMETHEUS_PORT:-9090}:9090"
@@ -225,8 +236,8 @@ services:
       GF_NEWS_NEWS_FEED_ENABLED: "false"
       GF_PLUGINS_PREINSTALL_DISABLED: "true"
     volumes:
-      - ./deploy/grafana/provisioning:/etc/grafana/provisioning:ro
-      - ./deploy/grafana/dashboards:/etc/grafana/dashboards:ro
+      - ./deploy/grafana/provisioning:/etc/grafana/provisioning:ro,z
+      - ./deploy/grafana/dashboards:/etc/grafana/dashboards:ro,z
     ports:
       - "127.0.0.1:${GRAFANA_PORT:-3000}:3000"
     restart: unless-stopped
@@ -234,9 +245,10 @@ services:
 volumes:
   prometheus-data:
   provisioner-data:
-  # The CA key, the operator and viewer certificates, and the originals of the files in the volumes below.
+  # The CA key, the clients' certificates, and the originals of the files in the volumes below.
   authority:
   discovery-trust:
   provisioner-trust:
   nodes-trust:
   dashboard-trust:
+  reset-trust:

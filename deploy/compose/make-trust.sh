@@ -8,17 +8,20 @@ set -eu
 umask 077
 cd /trust/authority
 
-slipway certs dev certs --operator dashboard
+# The commands print advice for setting up a site by hand, which does not apply here.
+exec >/dev/null
+
+slipway certs dev certs --admin admin --operator dashboard
 [ -e node-cas ] || slipway ca create node-cas
 [ -s dashboard.token ] || od -An -N32 -tx1 -v -w32 /dev/urandom | tr -d ' ' >dashboard.token
 [ -e site.public ] || slipway keys new site.seed --public site.public --force
 [ -e provisioning.jwt ] ||
   slipway token provisioning provisioning.jwt --signing-key site.seed --ca certs/ca.pem --default --force
-# Recreated mock nodes have new node keys, so their token may replace the keys that are bound to their names.
-mkdir -p mock
-[ -e mock/provisioning.jwt ] ||
-  slipway token provisioning mock/provisioning.jwt --signing-key site.seed --ca certs/ca.pem --default --force \
-    --secret-file provisioning.jwt.secret --identity 'node-*.swarm.local' --rebindable
+# A mock node in a new container has a new node key, so its token may replace the key that is bound to its name.
+mkdir -p nodes
+[ -e nodes/provisioning.jwt ] ||
+  slipway token provisioning nodes/provisioning.jwt --signing-key site.seed --ca certs/ca.pem --default --force \
+    --secret-file provisioning.jwt.secret --identity '*' --rebindable
 
 # distribute VOLUME FILE...: replaces each file atomically, because a running service may be reading it.
 distribute() {
@@ -32,5 +35,6 @@ distribute() {
 distribute discovery certs/ca.pem certs/discovery.pem certs/discovery-key.pem site.public
 distribute provisioner certs/ca.pem certs/provisioner.pem certs/provisioner-key.pem site.public site.seed \
   provisioning.jwt.secret node-cas/node-ca.pem node-cas/node-ca-key.pem node-cas/ssh-ca-key.pem
-distribute nodes mock/provisioning.jwt
+distribute nodes nodes/provisioning.jwt
 distribute dashboard certs/ca.pem certs/dashboard.pem certs/dashboard-key.pem dashboard.token
+distribute reset certs/ca.pem certs/operator.pem certs/operator-key.pem

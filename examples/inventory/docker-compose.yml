@@ -1,82 +1,46 @@
-# A Slipway site with three mock nodes, for testing the inventory service. Its containers share one volume and so all
-# keys, which suits only tests. See docs/guides/integrate.md#test-with-compose.
-
-x-slipway: &slipway
-  image: slipway-cli
-  init: true
-  working_dir: /var/lib/slipway
-  volumes:
-    - site:/var/lib/slipway
-  depends_on:
-    setup:
-      condition: service_completed_successfully
+# Adds the inventory service to the trial site in Slipway's own docker-compose.yml, which .env names.
+# See docs/guides/test-with-compose.md.
 
 services:
-  # Creates the site, its profiles and the inventory's certificate at the first start.
+  # Issues a viewer's certificate at each start. Any user can read the copy, so the service's image can have any user.
   setup:
     image: slipway-cli
-    build:
-      context: ${SLIPWAY_SOURCE:-../..}
-      target: cli
-    working_dir: /var/lib/slipway
-    # The directory holds the context that "slipway init" saves.
-    environment: &operator
-      XDG_CONFIG_HOME: /var/lib/slipway/config
-    volumes:
-      - site:/var/lib/slipway
-      - ./profiles.yaml:/profiles.yaml:ro
+    depends_on:
+      certs:
+        condition: service_completed_successfully
+    working_dir: /trust/authority/certs
     entrypoint:
       - sh
       - -ec
       - |
-        test -d site || slipway init site --host provisioner
-        test -d inventory || slipway operator add inventory --viewer --site site --pem inventory
-        cat /profiles.yaml > site/profiles.yaml
-        touch faults
-
-  discovery:
-    <<: *slipway
-    command: discovery --config site/discovery.yaml
-
-  # "docker compose exec provisioner slipway ..." runs a command as the site's operator.
-  provisioner:
-    <<: *slipway
-    command: provisioner --config site/provisioner.yaml
-    environment:
-      <<: *operator
-      SLIPWAY_DISCOVERY: discovery:7412
-
-  # Simulates web-00001.example.net to web-00003.example.net.
-  nodes:
-    <<: *slipway
-    entrypoint:
-      - slipway
-      - mock-node
-      - --discovery=discovery:7410
-      - --jwt-file=site/provisioning.jwt
-      - --node-key
-      - --managed
-      - --call-home-keep-open
-      - --dir=nodes
-      - --fault-file=faults
-    command: --nodes=3 --identity=web.example.net
+        rm -f inventory.pem inventory-key.pem
+        slipway certs dev . --viewer inventory >/dev/null
+        install -m 644 ca.pem inventory-key.pem inventory.pem /var/lib/slipway
+    volumes:
+      - authority:/trust/authority
+      - inventory-trust:/var/lib/slipway
 
   # The service under test. Put your own image here.
   inventory:
-    <<: *slipway
+    image: slipway-cli
+    init: true
+    depends_on:
+      setup:
+        condition: service_completed_successfully
     entrypoint: [node, /slipway/inventory/main.mjs]
     environment:
       SLIPWAY_PROVISIONER: provisioner:7420
-      SLIPWAY_TLS_CA: /var/lib/slipway/inventory/ca.pem
-      SLIPWAY_TLS_CERT: /var/lib/slipway/inventory/cert.pem
-      SLIPWAY_TLS_KEY: /var/lib/slipway/inventory/key.pem
+      SLIPWAY_TLS_CA: /etc/slipway/trust/ca.pem
+      SLIPWAY_TLS_CERT: /etc/slipway/trust/inventory.pem
+      SLIPWAY_TLS_KEY: /etc/slipway/trust/inventory-key.pem
+      INVENTORY_FILE: /tmp/inventory.json
       INVENTORY_HOST: 0.0.0.0
     volumes:
-      - site:/var/lib/slipway
+      - inventory-trust:/etc/slipway/trust:ro
       # Below /slipway, Node.js resolves the package "slipway".
-      - .:/slipway/inventory:ro
+      - ${SERVICE_DIR:-./examples/inventory}:/slipway/inventory:ro,z
     ports:
       - "127.0.0.1:${INVENTORY_PORT:-8080}:8080"
 
 volumes:
-  site:
+  inventory-trust:

@@ -1,4 +1,4 @@
-// Tests the inventory service against a Slipway site with mock nodes. The tests build on each other.
+// Tests the inventory service against Slipway's trial site. The tests build on each other.
 // COMPOSE replaces the command "docker compose".
 
 import assert from 'node:assert/strict';
@@ -13,10 +13,22 @@ import { promisify } from 'node:util';
 
 const [program, ...baseArgs] = (process.env.COMPOSE ?? 'docker compose').split(' ');
 const cwd = fileURLToPath(new URL('.', import.meta.url));
-// A project of its own and a free port keep test runs apart.
-const env = { ...process.env, COMPOSE_PROJECT_NAME: `inventory-test-${process.pid}`, INVENTORY_PORT: '0' };
+const env = {
+  ...process.env,
+  PWD: cwd,
+  MOCK_NODES: '3',
+  // A project of its own and free ports keep test runs apart.
+  COMPOSE_PROJECT_NAME: `inventory-test-${process.pid}`,
+  INVENTORY_PORT: '0',
+  DISCOVERY_PORT: '0',
+  DISCOVERY_NODES_PORT: '0',
+  DISCOVERY_MONITOR_PORT: '0',
+  PROVISIONER_PORT: '0',
+  PROVISIONER_MONITOR_PORT: '0',
+  NODES_MONITOR_PORT: '0',
+};
 const timeoutMs = 180_000;
-const [web1, web2, web3] = [1, 2, 3].map((number) => `web-0000${number}.example.net`);
+const [node1, node2, node3] = [1, 2, 3].map((number) => `node-0000${number}.swarm.local`);
 
 async function compose(...args) {
   const { stdout } = await promisify(execFile)(program, [...baseArgs, ...args], {
@@ -28,7 +40,7 @@ async function compose(...args) {
 }
 
 function slipway(...args) {
-  return compose('exec', '-T', 'provisioner', 'slipway', ...args);
+  return compose('exec', '-T', 'admin', 'slipway', ...args);
 }
 
 /** Replaces the mock nodes' faults, and waits until they have loaded the new ones. */
@@ -85,62 +97,53 @@ function expectStates(states) {
   });
 }
 
-const threeNodes = { [web1]: 'CONFIRMED', [web2]: 'CONFIRMED', [web3]: 'CONFIRMED' };
-const twoNodes = { [web1]: 'CONFIRMED', [web2]: 'CONFIRMED' };
+const threeNodes = { [node1]: 'CONFIRMED', [node2]: 'CONFIRMED', [node3]: 'CONFIRMED' };
+const twoNodes = { [node1]: 'CONFIRMED', [node2]: 'CONFIRMED' };
 
 before(async () => {
   await compose('build');
-  await compose('up', '--detach');
+  await compose('up', '--detach', 'discovery', 'provisioner', 'nodes', 'admin', 'inventory');
 });
 
 after(() => compose('down', '--volumes', '--remove-orphans'));
 
 test('lists new nodes with their profiles and certificates', async () => {
   const nodes = await expectStates(threeNodes);
-  assert.equal(nodes[web1].profile, 'web');
-  assert.deepEqual(nodes[web1].certificates[0].names, [web1]);
+  assert.equal(nodes[node1].profile, 'web');
+  assert.deepEqual(nodes[node1].certificates[0].names, [node1]);
 });
 
 test('follows an update, and keeps the certificate of a node that rolls one back', async () => {
   const before = await expectStates(threeNodes);
-  await injectFaults(`${web2}/activate:fail:update`);
-  await slipway('update', web1, '--force', '--yes');
-  await assert.rejects(slipway('update', web2, '--force', '--yes'), ({ stdout, stderr }) =>
+  await injectFaults(`${node2}/activate:fail:update`);
+  await slipway('update', node1, '--force', '--yes');
+  await assert.rejects(slipway('update', node2, '--force', '--yes'), ({ stdout, stderr }) =>
     (stdout + stderr).includes('ACTIVATION_FAILED'),
   );
   const nodes = await expectStates(threeNodes);
-  assert.notEqual(nodes[web1].certificates[0].serial, before[web1].certificates[0].serial);
-  assert.deepEqual(nodes[web2].certificates, before[web2].certificates);
+  assert.notEqual(nodes[node1].certificates[0].serial, before[node1].certificates[0].serial);
+  assert.deepEqual(nodes[node2].certificates, before[node2].certificates);
 });
 
 test('catches up with a retirement after a crash, and deletes a forgotten node', async () => {
   await compose('kill', 'inventory');
-  await slipway('shutdown', web3, '--yes');
-  await slipway('identity', 'retire', web3, '--yes');
+  await slipway('shutdown', node3, '--yes');
+  await slipway('identity', 'retire', node3, '--yes');
   await compose('start', 'inventory');
-  await expectStates({ ...twoNodes, [web3]: 'SHUT_DOWN' });
-  await slipway('identity', 'forget', web3);
+  await expectStates({ ...twoNodes, [node3]: 'SHUT_DOWN' });
+  await slipway('identity', 'forget', node3);
   await expectStates(twoNodes);
 });
 
-test('starts again from a snapshot after a restore of the site', async () => {
-  await slipway('backup', 'backup.tar.gz', '--site', 'site');
-  await compose('run', '--detach', '--no-deps', 'nodes', '--identity=db-1.example.net');
-  await expectStates({ ...twoNodes, 'db-1.example.net': 'CONFIRMED' });
-  await slipway('shutdown', 'db-1.example.net', '--yes');
+test('starts again from a snapshot after a gap', async () => {
+  await compose('stop', 'inventory');
+  await slipway('shutdown', node2, '--yes');
+  await slipway('identity', 'forget', node2);
 
-  await compose('stop', 'provisioner', 'discovery');
-  await compose(
-    'run',
-    '--rm',
-    '--no-deps',
-    '-T',
-    'provisioner',
-    'restore',
-    'backup.tar.gz',
-    'site',
-    '--force',
-  );
-  await compose('start', 'provisioner', 'discovery');
-  await expectStates(twoNodes);
+  // The events about that node are lost with the log.
+  await compose('stop', 'provisioner');
+  const deleteLog = ['--entrypoint', 'rm', 'provisioner', '-r', '/var/lib/slipway/events'];
+  await compose('run', '--rm', '--no-deps', '-T', ...deleteLog);
+  await compose('start', 'provisioner', 'inventory');
+  await expectStates({ [node1]: 'CONFIRMED' });
 });

@@ -1,8 +1,9 @@
-// Builds the images and tests docker-compose.yml: start-up, file permissions, restarts and teardown.
+// Builds the images and tests docker-compose.yml: start-up, file permissions, restarts, resets and teardown.
 
 import { X509Certificate } from 'node:crypto';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../cli/demo/launch/until.js';
+import { run } from '../support/user-shell.js';
 import { ComposeProject, type ComposeService, dashboardPort, describeWithCompose } from './compose.js';
 
 const nodes = 5;
@@ -163,6 +164,56 @@ describeWithCompose('docker-compose.yml', (command) => {
     await untilConfigured();
     expect(await runs()).toBe(before);
   });
+
+  test.each([15, 1])('a reset to %i nodes leaves exactly those, all well', expectReset);
+
+  test('a reset to 1,000 nodes and back leaves exactly those, all well', { tags: 'extended' }, async () => {
+    await expectReset(1000);
+    await expectReset(nodes);
+  });
+
+  test('"up" fails with an invalid number of nodes, and the log gives the range', async () => {
+    await expect(project.with({ MOCK_NODES: '1001' }).compose('up', '--detach', 'nodes')).rejects.toThrow();
+    expect(await project.compose('logs', 'certs')).toContain(
+      'MOCK_NODES must be a whole number from 1 to 1000',
+    );
+  });
+
+  test.each([
+    [[], 0],
+    [['--listen', '0.0.0.0:9000'], 0],
+    [['--listen=127.0.0.1:9000', '--nodes=3', '--addresses=ports'], 0],
+    [['--call-home', '--discovery=127.0.0.1:9'], 0],
+    [['--monitor-port=9001'], 0],
+    [['--monitor-port=9001', '--nodes=2', '--start-within=1h'], 1],
+  ])("the mock node's health check follows the flags %j", async (flags, code) => {
+    const docker = (...args: string[]) => run('.', 'docker', ...args);
+    const image = ['--network=none', 'slipway-mock-node', '--tls-mode=insecure'];
+    const id = (await docker('run', '--detach', ...image, ...flags)).trim();
+    onTestFinished(async () => void (await docker('rm', '--force', id)));
+    await expect.poll(() => docker('logs', id)).toContain('"event":"started"');
+    const [, ...check] = JSON.parse(
+      await docker('inspect', '--format={{json .Config.Healthcheck.Test}}', id),
+    );
+    const exitCode = () =>
+      docker('exec', id, ...check).then(
+        () => 0,
+        (error) => error.code,
+      );
+    await expect.poll(exitCode).toBe(code);
+  });
+
+  async function expectReset(count: number): Promise<void> {
+    await project.with({ MOCK_NODES: String(count) }).compose('up', '--detach', '--force-recreate', 'nodes');
+    const admin = (...args: string[]) => project.compose('exec', '-T', 'admin', ...args);
+    expect(await admin('ready')).toContain(`${count} of ${count} nodes are confirmed`);
+    const { records } = JSON.parse(await admin('slipway', 'fleet', '--json'));
+    expect(records).toHaveLength(count);
+    expect(records[0].identity).toBe('node-00001.swarm.local');
+    expect(records.filter((record: object) => 'unexpectedReturnAt' in record)).toEqual([]);
+    await expect.poll(() => admin('slipway', 'fleet', '--limit=1')).toContain(`: ${count} well`);
+    expect(await admin('slipway', 'status')).toContain('is well');
+  }
 
   /** Returns the names and modes of the files in a container's trust folder. */
   async function trustFiles(service: ComposeService): Promise<string[]> {

@@ -69,10 +69,17 @@ function outputOf([program = '', ...args]: readonly string[]): string | undefine
 export class ComposeProject {
   readonly #command: readonly string[];
   readonly #name: string;
+  readonly #variables: Readonly<Record<string, string>>;
 
-  constructor(command: readonly string[], name: string) {
+  constructor(command: readonly string[], name: string, variables: Readonly<Record<string, string>> = {}) {
     this.#command = command;
     this.#name = name;
+    this.#variables = variables;
+  }
+
+  /** Returns the same project, with these variables set for its commands. */
+  with(variables: Readonly<Record<string, string>>): ComposeProject {
+    return new ComposeProject(this.#command, this.#name, variables);
   }
 
   /**
@@ -84,7 +91,7 @@ export class ComposeProject {
     const [program = '', ...baseArgs] = this.#command;
     const { stdout } = await run(program, [...baseArgs, '--project-name', this.#name, ...args], {
       cwd: projectRoot(),
-      env: { ...process.env, ...freePorts, DASHBOARD_PORT: String(dashboardPort) },
+      env: { ...process.env, ...freePorts, DASHBOARD_PORT: String(dashboardPort), ...this.#variables },
       maxBuffer: 64 * 1024 * 1024,
     });
     return stdout;

@@ -1,13 +1,32 @@
-// Reads commands from the guides, so that tests run what users type.
+// Reads commands from the README and the guides, so that tests run what users type.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { projectRoot } from '../../cli/files/project-root.js';
 
-/** Returns the guide's shell block that contains the text. */
-export function block(guide: string, text: string): string {
-  const page = readFileSync(join(projectRoot(), `docs/guides/${guide}.md`), 'utf8');
-  const found = [...page.matchAll(/^```sh\n(.*?)^```/gms)].find(([, code]) => code?.includes(text));
-  return found?.[1] ?? expect.fail(`${guide} has no block with ${text}`);
+/** Returns the text of the README or of a guide. */
+export function pageText(page: string): string {
+  const path = page === 'README' ? 'README.md' : `docs/guides/${page}.md`;
+  return readFileSync(join(projectRoot(), path), 'utf8');
+}
+
+/** Returns the page's shell block that contains the text. */
+export function block(page: string, text: string): string {
+  const found = blocksIn(pageText(page), 'sh').find((code) => code.includes(text));
+  return found ?? expect.fail(`${page} has no block with ${text}`);
+}
+
+/** Returns the blocks of one language between a heading and the next one. */
+export function blocksUnder(page: string, heading: string, language = 'sh'): string[] {
+  const section = pageText(page)
+    .split(/^##+ /m)
+    .find((text) => text.startsWith(`${heading}\n`));
+  const blocks = blocksIn(section ?? '', language);
+  return blocks.length > 0 ? blocks : expect.fail(`${page} has no ${language} block under "${heading}"`);
+}
+
+function blocksIn(text: string, language: string): string[] {
+  const fenced = new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms');
+  return [...text.matchAll(fenced)].map(([, code = '']) => code);
 }

@@ -46,7 +46,7 @@ const guides: Readonly<Record<string, string>> = {
   discovery: '[Services](#services)',
   provisioner: '[Services](#services)',
   agent: "[Services](#services) and [the agent's commands](agent.md#commands)",
-  'mock-node': '[Mock nodes](../../development/mock-node.md)',
+  'mock-node': '[Mock nodes](mock-node.md)',
   events: '[Event types](client.md#event-types)',
   'cluster members': '[Run a cluster](../guides/run-a-cluster.md)',
   'webhooks list': '[Webhooks](../guides/integrate.md#webhooks)',

@@ -47,7 +47,7 @@ describe('the rows of the settings reference', () => {
 
 test('the mock node reference lists exactly the existing flags', () => {
   const names = (text: string) => new Set(text.match(/--[a-z-]+/g));
-  const documented = new Page('development/mock-node.md').namesUnder('Flags');
+  const documented = new Page('docs/reference/mock-node.md').namesUnder('Flags');
   expect(names(documented.join('\n'))).toEqual(names(usage));
 });
 

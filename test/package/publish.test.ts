@@ -19,6 +19,13 @@ test.skipIf(lacks('actionlint', 'shellcheck'))(
   },
 );
 
+test.skipIf(lacks('shellcheck'))('the scripts for containers pass shellcheck', async () => {
+  const found = await run(projectRoot(), 'grep', '-rl', '^#!/bin/sh', 'deploy/compose', 'deploy/containers');
+  const scripts = found.trim().split('\n');
+  expect(scripts).toContain('deploy/compose/trial/ready');
+  expect(await run(projectRoot(), 'shellcheck', ...scripts).catch((error) => error.stdout)).toBe('');
+});
+
 function repository(heading = '1.2.0') {
   const root = testFolder();
   const write = (path: string, text: string) => writeFileSync(join(root, path), text, { mode: 0o755 });

@@ -49,7 +49,7 @@ describe.skipIf(lacksTools)('the release folder (needs rpmbuild)', () => {
   test('has the build and the manual in its npm package, and no untracked file', async () => {
     const files = (await run(folder, 'tar', '-tzf', `slipway-${version}.tgz`)).split('\n');
     expect(files).toEqual(expect.arrayContaining(['package/dist/cli/main.js', 'package/docs/tutorial.md']));
-    expect(files).toContain('package/development/mock-node.md');
+    expect(files).toContain('package/docs/reference/mock-node.md');
     expect(files).not.toContain(`package/${untrackedPage}`);
     expect(files.filter((path) => /^package\/(dist\/)?test\/|\.test\.|\.node$/.test(path))).toEqual([]);
   });

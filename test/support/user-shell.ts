@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
 /** The environment of a user's shell: without the variables and PATH entries that `npm run` adds. */
-const env = {
+export const userEnv = {
   ...Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !/^(npm_|INIT_CWD$|NODE_ENV$)/.test(name)),
   ),
@@ -16,5 +16,5 @@ const env = {
 
 /** Returns the output. Rejects with `code` and `stderr` if the program fails. */
 export async function run(cwd: string, program: string, ...args: string[]): Promise<string> {
-  return (await promisify(execFile)(program, args, { cwd, env })).stdout;
+  return (await promisify(execFile)(program, args, { cwd, env: userEnv })).stdout;
 }

@@ -1,4 +1,4 @@
-// Defines the misbehaviours of the lying persona. development/mock-node.md lists how each one is
+// Defines the misbehaviours of the lying persona. docs/reference/mock-node.md lists how each one is
 // detected.
 
 import type { Effect, Fault, RpcWord } from '../faults/fault.js';

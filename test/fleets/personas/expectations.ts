@@ -4,7 +4,7 @@ import type { MisbehaviourKind } from '../../../services/mock-node/personas/misb
 import type { History, NodeHistory } from './history.js';
 import { isClone, type Machine, mustBeConfirmed } from './machine.js';
 
-/** The failure reason for each misbehaviour, with tokens and keys but no CSR. See development/mock-node.md. */
+/** The failure reason for each misbehaviour, with tokens and keys but no CSR. See docs/reference/mock-node.md. */
 const expectedReasons: Readonly<Record<MisbehaviourKind, string>> = {
   'wrong-signature': 'KEY_PROOF_INVALID',
   'short-key': 'REPLY_INVALID',
