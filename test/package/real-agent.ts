@@ -8,6 +8,13 @@ import { startProcess } from '../support/e2e/site-processes.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
 import { run } from '../support/user-shell.js';
 
+/** `init` does not write these settings. */
+const defaultMonitorPorts = {
+  discovery: 'monitor_port: 7411\n',
+  provisioner: 'monitor_port: 7421\n',
+  agent: '',
+};
+
 /** Follows the README's steps for this machine. It uses free ports, because the container tests hold the default ones. */
 export async function expectProvisionedAgent(command: string): Promise<void> {
   const home = testFolder();
@@ -15,11 +22,12 @@ export async function expectProvisionedAgent(command: string): Promise<void> {
   await slipway('init', 'site', '--host', '127.0.0.1');
 
   const ports: Record<string, number> = await freePorts(['7410', '7411', '7412', '7420', '7421', '7430']);
-  for (const service of ['discovery', 'provisioner', 'agent']) {
+  for (const service of ['discovery', 'provisioner', 'agent'] as const) {
     const file = join(home, 'site', `${service}.yaml`);
+    const settings = readFileSync(file, 'utf8') + defaultMonitorPorts[service];
     writeFileSync(
       file,
-      readFileSync(file, 'utf8').replace(/\b74\d\d\b/g, (port) => `${ports[port] ?? port}`),
+      settings.replace(/\b74\d\d\b/g, (port) => `${ports[port] ?? port}`),
     );
     startProcess(command, [service, '--config', file], { cwd: home });
   }
