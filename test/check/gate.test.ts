@@ -1,6 +1,7 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { budgetProblem, parseGate, readGate, withTimes } from './gate.js';
+import { coreTopicOf, coreTopics } from './core.js';
+import { budgetProblem, parseGate, readCore, readGate, withTimes } from './gate.js';
 
 const gateFiles = () => readGate().map(({ file }) => file);
 
@@ -15,13 +16,25 @@ test('the gate is within its budget', () => {
   expect(budgetProblem(readGate())).toBeUndefined();
 });
 
+test('the core section lists exactly the files that test the core, for every topic', () => {
+  const core = ['services', 'test']
+    .flatMap((folder) => readdirSync(folder, { recursive: true }).map((path) => `${folder}/${path}`))
+    .filter((path) => coreTopicOf(path) !== undefined);
+  expect(
+    readCore()
+      .map(({ file }) => file)
+      .sort(),
+  ).toEqual(core.sort());
+  expect(new Set(core.map(coreTopicOf))).toEqual(new Set(coreTopics));
+});
+
 test.each(['machine', 'containers', 'cluster', 'browser'])('the gate has a test of the %s', (suite) => {
   expect(gateFiles()).toContainEqual(expect.stringMatching(`^test/${suite}/`));
 });
 
-test('the budget is 20 minutes', () => {
-  expect(budgetProblem(parseGate('1199.9 a\n0.1 b'))).toBeUndefined();
-  expect(budgetProblem(parseGate('1199.9 a\n0.2 b'))).toContain('1200.1 s');
+test('the budget is 30 minutes', () => {
+  expect(budgetProblem(parseGate('1799.9 a\n0.1 b'))).toBeUndefined();
+  expect(budgetProblem(parseGate('1799.9 a\n0.2 b'))).toContain('1800.1 s');
 });
 
 test.each(['a', '0 a', '-5 a', 'NaN a', '1,5 a', '5', '5 a b'])('rejects the line "%s"', (line) => {

@@ -5,11 +5,16 @@ import type { FileTime } from './file-times.js';
 
 export const gatePath = new URL('gate.txt', import.meta.url);
 
-const budgetSeconds = 20 * 60;
+const budgetSeconds = 30 * 60;
 
 /** Returns the entries of gate.txt. Their paths are relative to the project root. */
 export function readGate(): FileTime[] {
   return parseGate(readFileSync(gatePath, 'utf8'));
+}
+
+/** Returns the entries between the lines "# BEGIN CORE" and "# END CORE". */
+export function readCore(): FileTime[] {
+  return parseGate(/^# BEGIN CORE$(.*)^# END CORE$/ms.exec(readFileSync(gatePath, 'utf8'))?.[1] ?? '');
 }
 
 /** @throws Error naming the first line that is neither a comment nor `SECONDS PATH` */
@@ -22,7 +27,7 @@ export function budgetProblem(entries: readonly FileTime[]): string | undefined 
   // Tenths add up without rounding errors.
   const total = entries.reduce((tenths, { seconds }) => tenths + Math.round(seconds * 10), 0) / 10;
   if (total <= budgetSeconds) return undefined;
-  return `The files in test/check/gate.txt take ${total} s, which exceeds the budget of ${budgetSeconds} s. Remove a file from the list, or make one faster. ".ci/run --all" still runs unlisted files.`;
+  return `The files in test/check/gate.txt take ${total} s, which exceeds the budget of ${budgetSeconds} s. Remove a file that is outside the core section, or make one faster. ".ci/run --all" still runs unlisted files.`;
 }
 
 /** Returns the text of gate.txt with the times of the measured files replaced. */
