@@ -8,11 +8,11 @@ services:
     depends_on:
       certs:
         condition: service_completed_successfully
-    working_dir: /trust/authority/certs
     entrypoint:
       - sh
       - -ec
       - |
+        cd /trust/authority/certs
         rm -f inventory.pem inventory-key.pem
         slipway certs dev . --viewer inventory >/dev/null
         install -m 644 ca.pem inventory-key.pem inventory.pem /var/lib/slipway
