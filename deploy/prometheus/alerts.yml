@@ -444,7 +444,7 @@ groups:
           summary: "No new node can enrol in site {{ $labels.site }}"
           description: >-
             The store is new, restored or failed over, and may have lost bindings and spent uses. Follow the advice of
-            "slipway status": restore a lost store, repeat recent changes, then run "slipway identity open".
+            "slipway status": open a new site's store with "slipway identity open", but restore a lost one first.
           manual: docs/reference/metrics-and-alerts.md#lost-bindings
 
       - alert: SlipwayNodeKeysUnknown

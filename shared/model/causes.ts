@@ -459,7 +459,7 @@ export const deferrals = {
   ENROLMENT_CLOSED: {
     meaning: 'enrolment is closed',
     remedy:
-      'The store is new, restored or failed over, and may lack bindings. "slipway status" shows whether to restore it before "slipway identity open"',
+      'The store is new, restored or failed over. Run "slipway identity open", unless "slipway status" shows a step that comes first',
     origin: 'ENROLMENT_CLOSED',
     deferredBy: 'ENROLMENT',
   },

@@ -9,6 +9,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration } from '../../../shared/grpc/time.js';
+import { isOfEnrolledNode } from '../../../shared/model/empty-store.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
@@ -16,6 +17,7 @@ import { confirm } from '../../confirm.js';
 import { withIdentities } from '../../connection/connect.js';
 import { commandsFor } from '../../connection/options.js';
 import { fetchSiteLabel, labelSite } from '../../connection/site-label.js';
+import { waitForProvisioner } from '../../connection/wait.js';
 import { bindingLines } from '../../presentation/fleet/identities.js';
 import { printJson } from '../../presentation/json/print.js';
 import { formatClock } from '../../presentation/text/time.js';
@@ -119,9 +121,10 @@ export function allowRebind(
 }
 
 export async function open(
-  options: IdentityOptions & { readonly keepRevision?: true },
+  options: IdentityOptions & { readonly keepRevision?: true; readonly wait?: true },
   terminal: Terminal,
 ): Promise<void> {
+  if (options.wait) await waitForProvisioner(options, terminal);
   const response = await withIdentities(options, terminal, async (connection) => {
     await askIfStoreIsLost(connection, options, terminal);
     return await connection.call(connection.client.openEnrolment, { keepRevision: options.keepRevision });
@@ -145,7 +148,7 @@ async function askIfStoreIsLost(
   const { site, nodeKeys } = await connection.call(ProvisionerServiceService.getStatus, {});
   if (!nodeKeys?.storeIsNew) return;
   const { machines } = await listPending(connection, terminal);
-  const enrolled = machines.filter(({ refusal }) => refusal?.reason === 'KEY_UNKNOWN');
+  const enrolled = machines.filter(({ refusal }) => refusal !== undefined && isOfEnrolledNode(refusal));
   if (enrolled.length === 0) return;
   terminal.err(
     `warning: the store is lost: it lacks ${count(enrolled.length, 'enrolled node')}, such as ${printable(enrolled[0]?.refusal?.identity ?? '')}.\n` +

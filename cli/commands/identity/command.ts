@@ -72,6 +72,7 @@ export function defineIdentity(identity: Command, terminal: Terminal): void {
     .action((names: string[], options) => allowRebind(names, options, terminal));
   define('open', 'Let new nodes enrol, on a new production site or after a restore or a failover')
     .option('-y, --yes', 'do not ask if the store appears to be lost')
+    .option('--wait', 'wait up to two minutes for a provisioner that is still starting')
     .option('--keep-revision', 'keep the restored revision of published profiles, without "slipway apply"')
     .action((options) => open(options, terminal));
 }

@@ -98,11 +98,8 @@ export function credentialLine(credential: CredentialStatus, view: View): Styled
 
 export function nodeKeysLine({ nodeKeys, profiles }: GetStatusResponse): StyledText {
   if (!nodeKeys?.enrolmentClosed) return printable(nodeKeys?.mode ?? '');
-  if (nodeKeys.storeIsNew) {
-    const text =
-      'enrolment is closed, because the store is new; run "slipway restore" or "slipway identity open"';
-    return { text, style: 'bad' };
-  }
+  // The site's problem has the advice, which depends on whether the store is lost.
+  if (nodeKeys.storeIsNew) return { text: 'enrolment is closed, because the store is new', style: 'busy' };
   const apply = profiles?.publication?.isRestored ? '"slipway apply" and ' : '';
   const text = `enrolment is closed after a restore or a failover; check the bindings, then run ${apply}"slipway identity open"`;
   return { text, style: 'bad' };

@@ -40,7 +40,7 @@ import {
   webhookLines,
 } from './dependencies.js';
 import { type Extra, listed } from './extras.js';
-import { type Entry, isHighlighted } from './services.js';
+import { type Entry, isFirstStep, isHighlighted } from './services.js';
 
 export interface StatusExtras extends Lists {
   /** Shown only with `verbose`. */
@@ -72,7 +72,7 @@ export function statusLines(
   ];
   const hint: StyledText = { text: 'For more, run: slipway status --verbose', style: 'quiet' };
   return [
-    colourise(verdictOf(status, entries.length + gaps.length > 0, health), view),
+    colourise(verdictOf(status, entries, gaps, health), view),
     ...entries.flatMap((entry) => ['', ...entryLines(entry, view)]),
     ...(entries.length > 0 ? [''] : []),
     ...formatFields(fields, view),
@@ -82,11 +82,15 @@ export function statusLines(
 
 function verdictOf(
   { site }: GetStatusResponse,
-  needsAttention: boolean,
+  entries: readonly Entry[],
+  gaps: readonly string[],
   health: GetFleetHealthResponse | undefined,
 ): StyledText {
   const subject = `Site ${printable(site)}`;
-  if (needsAttention) return { text: `${subject} needs attention.`, style: 'bad' };
+  if (gaps.length > 0 || !entries.every(isFirstStep))
+    return { text: `${subject} needs attention.`, style: 'bad' };
+  if (entries.length > 0)
+    return { text: `${subject} is new, and waits for you to finish its set-up.`, style: 'busy' };
   if (health?.unassessed) return { text: `${subject} is checking its nodes.`, style: 'busy' };
   return { text: `${subject} is well.`, style: 'good' };
 }

@@ -82,6 +82,17 @@ const expiredTitles: Readonly<Record<string, string>> = {
   OPERATOR_EXPIRY: "An operator's certificate has expired.",
 };
 
+/** Replaces the title if the problem is only a warning, as it is on a new site. */
+const firstStepTitles: Readonly<Record<string, string>> = {
+  ENROLMENT_CLOSED: 'The store is not open yet.',
+  NO_REVISION: 'No profiles are published yet.',
+};
+
+/** Returns true if the entry is a step of a new site's set-up, and not a fault. */
+export function isFirstStep({ code, isSevere }: Entry): boolean {
+  return !isSevere && code in firstStepTitles;
+}
+
 const checkLog = "Check the provisioner's log.";
 const credentialKinds = ['CREDENTIAL_EXPIRY', 'SIGNER_UNAVAILABLE', 'FILE_INVALID'];
 
@@ -184,13 +195,13 @@ function clusterFaults({ cluster, siteProblems }: GetStatusResponse): StyledText
 function problemEntries(mostSevereFirst: readonly SiteProblem[]): Entry[] {
   const entries = new Map<string, Entry>();
   for (const { kind, severity, message, members, advice } of mostSevereFirst) {
-    const expiredTitle = severity === 'CRITICAL' ? expiredTitles[kind] : undefined;
+    const specialTitle = severity === 'CRITICAL' ? expiredTitles[kind] : firstStepTitles[kind];
     const reporters = members.length > 0 ? ` (reported by ${printable(members.join(', '))})` : '';
     const entry = entries.get(kind + advice) ?? {
       topic: 'SERVICE',
       code: printable(kind),
       isSevere: severity !== 'WARNING',
-      title: expiredTitle ?? titles[kind] ?? 'The site has a problem.',
+      title: specialTitle ?? titles[kind] ?? 'The site has a problem.',
       details: [],
       advice: printable(advice),
     };

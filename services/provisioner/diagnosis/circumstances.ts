@@ -2,7 +2,9 @@
 
 import { type Circumstances, fillIn } from '../../../shared/model/advice.js';
 import { findCause } from '../../../shared/model/causes.js';
+import { emptyStoreAdvice } from '../../../shared/model/empty-store.js';
 import { isCallHome } from '../../../shared/model/route.js';
+import { isEmptyStore } from '../model/binding.js';
 import { lastFinishedRun, type NodeRecord } from '../model/node-record.js';
 import type { Occurrence, SiteTraits, Subject } from './subject.js';
 
@@ -63,5 +65,8 @@ export function explain(
   const row = findCause(code, exact);
   if (row === undefined) return { cause: code ? `${effect} (${code})` : effect };
   const meaning = fillIn(row.meaning, circumstancesOf(site.traits, record));
-  return { cause: `${effect}, because ${meaning}`, remedy: row.remedy, origin: row.origin };
+  const { enrolmentClosure: closure } = site;
+  const remedy =
+    code === 'ENROLMENT_CLOSED' && isEmptyStore(closure) ? emptyStoreAdvice[closure] : row.remedy;
+  return { cause: `${effect}, because ${meaning}`, remedy, origin: row.origin };
 }

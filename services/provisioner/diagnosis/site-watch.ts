@@ -27,6 +27,7 @@ export interface SiteWatchOptions {
   readonly isHelperFailing?: () => boolean;
   readonly lacksRevision?: () => boolean;
   readonly isEnrolmentClosed: () => boolean;
+  readonly enrolmentClosure?: () => SiteState['enrolmentClosure'];
   readonly isPaused: () => boolean;
   /** Called when a node's claim, applicant or missed update has changed. */
   readonly onChange?: (identity: Identity) => void;
@@ -110,6 +111,7 @@ export class SiteWatch {
       isHelperFailing: this.#options.isHelperFailing?.(),
       lacksRevision: lacksRevision?.() ?? false,
       isEnrolmentClosed: isEnrolmentClosed(),
+      enrolmentClosure: this.#options.enrolmentClosure?.(),
       isPaused: isPaused(),
     };
   }

@@ -2,6 +2,7 @@
 
 import type { Advice, Circumstances } from '../../../shared/model/advice.js';
 import type { Refusal } from '../../../shared/refusals/recent-refusals.js';
+import type { EnrolmentClosure } from '../model/binding.js';
 import type { Health } from '../model/finding.js';
 import type { Assessment, MissedUpdate, NodeRecord } from '../model/node-record.js';
 
@@ -45,6 +46,7 @@ export interface SiteState {
   /** True if the site publishes its profiles, and has no revision in use. */
   readonly lacksRevision?: boolean;
   readonly isEnrolmentClosed: boolean;
+  readonly enrolmentClosure?: EnrolmentClosure | undefined;
   readonly isPaused: boolean;
 }
 

@@ -184,8 +184,14 @@ export const proofOutdated: Rejection = {
 
 /** Describes each reason for closed enrolment. */
 export const enrolmentClosures = {
-  EMPTY: 'enrolment is closed, because the store is new and may replace a lost one',
+  NEW: 'enrolment is closed until the new store is opened',
+  LOST: 'enrolment is closed, because the store is lost: it is empty, but nodes report that they are enrolled',
   RESTORED: 'enrolment is closed after a restore or a failover',
 } as const;
 
 export type EnrolmentClosure = keyof typeof enrolmentClosures;
+
+/** Returns true if enrolment is closed because the store has never been opened. */
+export function isEmptyStore(closure: EnrolmentClosure | undefined): closure is 'NEW' | 'LOST' {
+  return closure === 'NEW' || closure === 'LOST';
+}

@@ -90,6 +90,9 @@ export async function openWithNode(site: ProductionSite, env: Record<string, str
   const { ok, hasProblems, shows, boot, apply, backUp } = site;
   const services = site.start(site.site, env);
   await hasProblems(['ENROLMENT_CLOSED', 'NO_REVISION']);
+  expect(await ok('status')).toMatch(
+    /^Site \S+ is new.*slipway identity open.*slipway\s+restore.*slipway apply/s,
+  );
   await ok('identity', 'open');
   await apply();
   const userData = await ok('user-data', '--uses', '2');
@@ -111,17 +114,25 @@ export async function loseAndRestore(site: ProductionSite, loseStore: () => Prom
   const empty = start();
   await hasProblems(['ENROLMENT_CLOSED', 'NO_REVISION']);
   await apply();
-  expect((await problems())?.find(({ kind }) => kind === 'ENROLMENT_CLOSED')?.advice).toMatch(
-    /slipway restore.*slipway identity open/,
-  );
+  const closures = async () => (await problems())?.filter(({ kind }) => kind === 'ENROLMENT_CLOSED');
+  const restoreFirst = /slipway\s+restore.*slipway\s+identity\s+open/s;
+  expect(await closures()).toMatchObject([
+    { severity: 'WARNING', advice: expect.stringMatching(/slipway identity open.*slipway restore/) },
+  ]);
   const real = boot('real', userData);
   await shows('KEY_UNKNOWN', 'identity', 'pending', '--json');
   const env = { HOME: site.root, XDG_CONFIG_HOME: join(site.root, 'config') };
   const declined = await slipway(['identity', 'open'], { env, now: new Date(), answer: 'n' });
   expect(declined).toMatchObject({ code: 1, err: expect.stringContaining('the store is lost') });
+  // In a cluster, a member that still took the store for a new one would add an entry.
+  await expect
+    .poll(closures, { timeout: 60_000, interval: 500 })
+    .toMatchObject([{ severity: 'CRITICAL', advice: expect.stringMatching(restoreFirst) }]);
   await real.stop();
   boot('stranger', userData);
   await shows('ENROLMENT_CLOSED', 'identity', 'pending', '--json');
+  await shows('slipway restore', 'why', nodeName, '--json');
+  expect((await run('why', nodeName)).out).toMatch(restoreFirst);
   expect((await site.json('identity', 'list')).bindings).toEqual([]);
   const backup = readFileSync(file);
   expect(await run(...backUp)).toMatchObject({ code: 1, err: expect.stringContaining('was kept') });

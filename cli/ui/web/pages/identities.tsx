@@ -39,11 +39,11 @@ export function IdentitiesPage({ query, hasNodeKeys, onAction }: IdentitiesPageP
       ) : (
         <>
           {data.enrolmentClosed && (
-            <div class="banner bad">
+            <div class={`banner ${data.storeIsNew ? 'warning' : 'bad'}`}>
               <p>
                 <strong>Enrolment is closed</strong>{' '}
                 {data.storeIsNew
-                  ? 'because the store is new. If this site has had nodes, restore its backup instead of opening it.'
+                  ? 'because the store is new, so no machine can take a name.'
                   : 'after a restore or a failover, so no new machine can take a name.'}
               </p>
               <div class="buttons">

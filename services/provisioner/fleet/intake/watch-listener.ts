@@ -1,4 +1,4 @@
-// Passes the discovery watches' messages to the metrics, the staleness policy, the log and the intake.
+// Passes the discovery watches' messages to the metrics, the staleness policy, the log, the enrolment switch and the intake.
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
@@ -10,6 +10,7 @@ import type { StalenessPolicy } from '../staleness.js';
 
 export interface WatchListenerOptions {
   readonly onEvent: (event: NodeEvent) => void;
+  readonly enrolmentSwitch: { sighted(node: NodeEvent['node']): void };
   readonly onReadinessChange: () => void;
   readonly meters: { sighted(type: NodeEvent['type'] | 'INVALID'): void };
   readonly staleness: StalenessPolicy;
@@ -18,11 +19,12 @@ export interface WatchListenerOptions {
 }
 
 export function watchListener(options: WatchListenerOptions): SightingsOptions['listener'] {
-  const { onEvent, onReadinessChange, meters, staleness, clock, log } = options;
+  const { onEvent, enrolmentSwitch, onReadinessChange, meters, staleness, clock, log } = options;
   const discoveryLog = watchLog(log, clock);
   return {
     event: (event) => {
       if (!isCheckIn(event)) meters.sighted(event.type);
+      enrolmentSwitch.sighted(event.node);
       onEvent(event);
     },
     skipped: (discovery, why) => {

@@ -160,7 +160,10 @@ export class Enroller implements RunBindings {
     const { bindings, enrolmentSwitch } = this.#options;
     this.#accessOf(bindings.get(node.identity), node);
     if (await enrolmentSwitch.isUnopened())
-      throw new RejectedError({ reason: 'ENROLMENT_CLOSED', message: enrolmentClosures.EMPTY });
+      throw new RejectedError({
+        reason: 'ENROLMENT_CLOSED',
+        message: enrolmentClosures[enrolmentSwitch.closure ?? 'NEW'],
+      });
   }
 
   /** Lists the machine as refused. If it has not proved itself, another machine can then try the name. */

@@ -39,7 +39,7 @@ test('with empty_store closed, a new store enrols nobody until it is opened, and
   const valid = await token();
   for (const _ of [1, 2])
     expect(await enroller.enrol(machine('n1', 1), valid)).toMatchObject({ kind: 'DEFERRED' });
-  expect(enrolmentSwitch.closure).toBe('EMPTY');
+  expect(enrolmentSwitch.closure).toBe('NEW');
   expect(await store.count('bindings')).toBe(0);
   const keyless = { identity: machine('n3', 3).identity };
   expect(await enroller.settle(keyless)).toMatchObject({ kind: 'DEFERRED', cause: 'ENROLMENT_CLOSED' });
@@ -49,5 +49,30 @@ test('with empty_store closed, a new store enrols nobody until it is opened, and
 
   await store.delete('site', 'enrolment', (await store.get('site', 'enrolment'))?.version ?? '');
   expect(await enroller.enrol(machine('n2', 2), valid)).toMatchObject({ kind: 'DEFERRED' });
-  expect(enrolmentSwitch.closure).toBe('EMPTY');
+  expect(enrolmentSwitch.closure).toBe('NEW');
+});
+
+test('an empty store counts as lost once a sighted node is enrolled, and stays closed until it is opened', async () => {
+  const { enroller, enrolmentSwitch, token } = await openNodeKeys({ closesEmptyStore: true });
+  await enrolmentSwitch.watch();
+  enrolmentSwitch.sighted({ enrolled: false });
+  expect(enrolmentSwitch.closure).toBe('NEW');
+  enrolmentSwitch.sighted({ enrolled: true });
+  expect(enrolmentSwitch.closure).toBe('LOST');
+  const keyless = { identity: machine('n2', 2).identity };
+  expect(await enroller.settle(keyless)).toMatchObject({ kind: 'DEFERRED', cause: 'ENROLMENT_CLOSED' });
+  expect(await enroller.enrol(machine('n1', 1), await token())).toMatchObject({ kind: 'DEFERRED' });
+  await enrolmentSwitch.open();
+  expect(enrolmentSwitch.closure).toBeUndefined();
+});
+
+test.each([
+  ['KEY_UNKNOWN', 'LOST'],
+  ['ENROLMENT_CLOSED', 'NEW'],
+] as const)('after a refusal with %s, an empty store counts as %s', async (reason, closure) => {
+  const { enrolmentSwitch, refusals, clock } = await openNodeKeys({ closesEmptyStore: true });
+  await enrolmentSwitch.watch();
+  refusals.own.record({ reason, identity: 'n1', source: '192.0.2.1', message: '' });
+  await clock.advance(5_000);
+  expect(enrolmentSwitch.closure).toBe(closure);
 });

@@ -4,16 +4,21 @@
 
 import { z } from 'zod';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import { emptyStoreAdvice, isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { EnrolmentClosure } from '../../model/binding.js';
+import { type EnrolmentClosure, isEmptyStore } from '../../model/binding.js';
+import type { SightedNode } from '../../model/node-event.js';
 import { isRestoredSince, noLogId } from '../../model/restored.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
+import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
+import { maxPendingMachines } from './key-refusals.js';
 
 export interface EnrolmentSwitchOptions {
   readonly store: KeyedStore;
   readonly logId: () => string;
   /** If false, the first enrolment opens an empty store. */
   readonly closesEmptyStore?: boolean | undefined;
+  readonly refusals: Pick<SiteRefusals, 'list'>;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'warn'>;
 }
@@ -27,8 +32,8 @@ const key = 'enrolment';
 const refreshMs = 5_000;
 
 const warnings: Readonly<Record<EnrolmentClosure, string>> = {
-  EMPTY:
-    'no new node can enrol, because the store is new; if it replaces a lost one, run "slipway restore", and otherwise "slipway identity open"',
+  NEW: `no new node can enrol, because the store is new. ${emptyStoreAdvice.NEW}`,
+  LOST: `no new node can enrol, because the store is new and replaces a lost one: nodes report that they are enrolled. ${emptyStoreAdvice.LOST}`,
   RESTORED:
     'no new node can enrol, because the store was restored or failed over and may have lost bindings; check them, then run "slipway identity open"',
 };
@@ -38,6 +43,7 @@ export class EnrolmentSwitch {
   /** The log that the store last named. Undefined until the first enrolment. */
   #openFor: string | undefined;
   #isEmpty = false;
+  #hasSeenEnrolledNode = false;
   #warnedOf: EnrolmentClosure | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -48,7 +54,7 @@ export class EnrolmentSwitch {
 
   /** Why enrolment is closed, as of the last read of the store. Undefined if it is open. */
   get closure(): EnrolmentClosure | undefined {
-    if (this.#isEmpty && this.#options.closesEmptyStore) return 'EMPTY';
+    if (this.#isEmpty && this.#options.closesEmptyStore) return this.#hasSeenEnrolledNode ? 'LOST' : 'NEW';
     return isRestoredSince(this.#openFor, this.#options.logId()) ? 'RESTORED' : undefined;
   }
 
@@ -56,10 +62,16 @@ export class EnrolmentSwitch {
     return this.closure !== undefined;
   }
 
-  /** Keeps {@link isClosed} current until {@link stop}. */
+  /** Call it for the nodes of every member, so that all members give the same advice. */
+  sighted({ enrolled }: Pick<SightedNode, 'enrolled'>): void {
+    if (enrolled) this.#hasSeenEnrolledNode = true;
+  }
+
+  /** Keeps {@link closure} current until {@link stop}. */
   async watch(): Promise<void> {
     // The enrolments and the database's metrics report a failing store.
     await this.#read().catch(() => {});
+    if (this.closure === 'NEW') await this.#checkRefusals();
     if (!this.#isStopped) this.#timer = this.#options.clock.setTimer(refreshMs, () => void this.watch());
   }
 
@@ -80,7 +92,7 @@ export class EnrolmentSwitch {
   async isUnopened(): Promise<boolean> {
     if (!this.#options.closesEmptyStore) return false;
     await this.#read();
-    return this.closure === 'EMPTY';
+    return isEmptyStore(this.closure);
   }
 
   /** Returns false if enrolment was already open. @throws the store's error */
@@ -92,6 +104,13 @@ export class EnrolmentSwitch {
       version = await this.#read();
     }
     return wasClosed;
+  }
+
+  /** An enrolled node whose token has expired is never sighted, because discovery refuses its reports. */
+  async #checkRefusals(): Promise<void> {
+    const query = { identity: '', limit: maxPendingMachines, pending: true };
+    const { refusals } = await this.#options.refusals.list(query);
+    if (refusals.some(isOfEnrolledNode)) this.#hasSeenEnrolledNode = true;
   }
 
   /** Returns the entry's version. */

@@ -7,7 +7,7 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import type { RecordedEventSource } from '../../history/records/node-records.js';
-import type { NodeKeysMode } from '../../model/binding.js';
+import { isEmptyStore, type NodeKeysMode } from '../../model/binding.js';
 import type { EventSink } from '../../model/event.js';
 import type { RecordOf } from '../../model/node-record.js';
 import type { TokenTrust } from '../../run/token-check.js';
@@ -124,7 +124,7 @@ export class NodeKeys {
   status(): NodeKeysStatus | undefined {
     if (this.mode === 'off') return undefined;
     const { closure, isClosed } = this.enrolmentSwitch;
-    return { mode: this.mode, enrolmentClosed: isClosed, ...(closure === 'EMPTY' && { storeIsNew: true }) };
+    return { mode: this.mode, enrolmentClosed: isClosed, ...(isEmptyStore(closure) && { storeIsNew: true }) };
   }
 
   start(): void {

@@ -36,6 +36,8 @@ test.each([
     { profiles: { status: {}, secretProblems: [{ name: 'db', message: 'db is empty' }] } },
   ],
   ['ENROLMENT_CLOSED', 'CRITICAL', { enrolmentClosure: 'RESTORED' }],
+  ['ENROLMENT_CLOSED', 'CRITICAL', { enrolmentClosure: 'LOST' }],
+  ['ENROLMENT_CLOSED', 'WARNING', { enrolmentClosure: 'NEW' }],
   ['BACKUP_OVERDUE', 'WARNING', { backups: { whyOverdue: 'no backup' } }],
   ['ROLLOUT_UNRESOLVED', 'WARNING', { rollouts: [{ id: 'r1', needsFollowUp: true }, { id: 'r2' }] }],
   ['MEMBER_DOWN', 'WARNING', { membership: membership('DOWN') }],

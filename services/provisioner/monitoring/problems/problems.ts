@@ -1,6 +1,7 @@
 // Derives the list of the site's problems from the state of the components, and readiness from that list.
 
 import { noRevisionMessage } from '../../../../shared/grpc/obstacle.js';
+import { emptyStoreAdvice } from '../../../../shared/model/empty-store.js';
 import type { Readiness } from '../../../../shared/telemetry/monitor.js';
 import { count } from '../../../../shared/text.js';
 import { expiryWarnings, tlsValidities, type Validity } from '../../../../shared/tls/expiry.js';
@@ -11,7 +12,7 @@ import type { ProfileSource } from '../../configuration/profiles/profile-source.
 import type { Breaker } from '../../fleet/breaker.js';
 import type { EventStore } from '../../history/events/log/event-store.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
-import { type EnrolmentClosure, enrolmentClosures } from '../../model/binding.js';
+import { type EnrolmentClosure, enrolmentClosures, isEmptyStore } from '../../model/binding.js';
 import type { ListedOperator } from '../../model/operator-certificate.js';
 import type { SiteProblem } from '../../model/problem.js';
 import type { DatabaseHealth } from '../../store/database-health.js';
@@ -75,10 +76,8 @@ const applyBeforeOpening = {
     'Check the bindings, repeat any lost revocations and changes of secrets, publish the latest profiles with `slipway apply`, then run `slipway identity open`.',
 };
 
-const restoreOrOpen = {
-  advice:
-    'If this site has had bound names, its store is lost: stop the site, and run `slipway restore FILE DIR --force` with the last backup from before the loss. Otherwise run `slipway identity open`.',
-};
+/** A new site's first steps are not faults. The problem of a store that proves to be lost escalates, and is announced again. */
+const firstStep = { severity: 'WARNING' } as const;
 
 /** A webhook's retries cover a shorter outage. */
 const maxWebhookLagMs = 5 * 60_000;
@@ -236,8 +235,10 @@ function nodeProblems({ nodes: { EXPIRED, EXPIRING }, membership }: ProblemSourc
 function enrolmentProblems({ enrolmentClosure: closure, profiles }: ProblemSources): FoundProblem[] {
   if (closure === undefined) return [];
   const afterRestore = profiles?.status.publication?.isRestored ? applyBeforeOpening : {};
-  const advice = closure === 'EMPTY' ? restoreOrOpen : afterRestore;
-  return problem('ENROLMENT_CLOSED', 'enrolment', enrolmentClosures[closure], advice);
+  return problem('ENROLMENT_CLOSED', 'enrolment', enrolmentClosures[closure], {
+    ...(isEmptyStore(closure) ? asAdvice(emptyStoreAdvice[closure]) : afterRestore),
+    ...(closure === 'NEW' && firstStep),
+  });
 }
 
 function provisioningProblems(sources: ProblemSources): FoundProblem[] {
@@ -251,18 +252,18 @@ function provisioningProblems(sources: ProblemSources): FoundProblem[] {
       'profiles',
       invalid && 'the previous profiles stay in use: the changed files are invalid',
     ),
-    ...problem('NO_REVISION', 'profiles', whyNone && `new machines wait: ${noRevisionMessage(whyNone)}`),
+    ...problem(
+      'NO_REVISION',
+      'profiles',
+      whyNone && `new machines wait: ${noRevisionMessage(whyNone)}`,
+      sources.enrolmentClosure === 'NEW' ? firstStep : {},
+    ),
     ...problem('HELPER_FAILING', 'helper', open && `the helper fails for every node: ${reason}`),
     ...(sources.rollouts ?? []).flatMap(({ id, needsFollowUp, servesFailedProfile, advice }) => {
       const message = servesFailedProfile
         ? `new machines still receive the profile with which rollout ${id} failed`
         : needsFollowUp && `rollout ${id} has stopped with work left to do`;
-      return problem(
-        'ROLLOUT_UNRESOLVED',
-        id,
-        message,
-        advice ? { advice: `${advice.replaceAll('"', '`')}.` } : {},
-      );
+      return problem('ROLLOUT_UNRESOLVED', id, message, advice ? asAdvice(advice) : {});
     }),
   ];
 }
@@ -338,6 +339,11 @@ function sizeProblems({ sizes = [] }: ProblemSources): FoundProblem[] {
       { severity, advice },
     );
   });
+}
+
+/** A problem's advice has its commands in backticks, and ends with a full stop. */
+function asAdvice(text: string): Pick<FoundProblem, 'advice'> {
+  return { advice: `${text.replaceAll('"', '`')}.` };
 }
 
 /** Returns no problem if there is no message. */

@@ -77,7 +77,15 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
     connect:
       overrides.connectDiscovery ?? ((address, name) => new DiscoveryClient(address, credentials, name)),
     lookup: overrides.lookupDiscovery ?? (overrides.connectDiscovery ? undefined : systemLookup),
-    listener: watchListener({ onEvent, onReadinessChange, meters, staleness, clock, log }),
+    listener: watchListener({
+      onEvent,
+      enrolmentSwitch: nodeKeys.enrolmentSwitch,
+      onReadinessChange,
+      meters,
+      staleness,
+      clock,
+      log,
+    }),
     clock,
     random,
     log,

@@ -197,6 +197,7 @@ export function createSiteWatch(
     onChange,
     loadRollouts: async () => ({ ...(await pending.load()), failedProfiles: await results.failedProfiles() }),
     isEnrolmentClosed: () => nodeKeys.enrolmentSwitch.isClosed,
+    enrolmentClosure: () => nodeKeys.enrolmentSwitch.closure,
     traits: {
       hasProfiles: profiles !== undefined,
       hasHelper: config.helper !== undefined,
