@@ -15,6 +15,7 @@ import { contextReminder } from './context-reminder.js';
 import { formatFullHelp, formatShortHelp } from './help/format.js';
 import { isHelpFlag, parseHelpRequest } from './help/request.js';
 import type { Terminal } from './terminal.js';
+import { explainUnmounted, pathArguments } from './unmounted-paths.js';
 
 /**
  * Runs one command and returns its exit code (see command-error.ts).
@@ -29,27 +30,39 @@ export async function runSlipway(args: readonly string[], terminal: Terminal): P
 }
 
 async function runCommand(args: readonly string[], terminal: Terminal): Promise<number> {
+  const paths: string[] = [];
   try {
     if (args[0] === '__complete') await complete(args.slice(1), terminal);
-    else await parseAndRun(withContextLast(args.map(withoutLinkBreaks)), terminal);
+    else await parseAndRun(withContextLast(args.map(withoutLinkBreaks)), terminal, paths);
     return exitCodes.done;
   } catch (error) {
-    // Commander has already printed the error or the requested help.
-    if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usage;
-    if (error instanceof SilentExitError) return error.exitCode;
-    const message = expectedErrorMessage(error);
-    if (message === undefined) throw error;
-    // The message may contain untrusted text from a service, a node or a file.
-    terminal.err(`slipway: ${message.split('\n').map(printable).join('\n')}\n`);
-    if (error instanceof SettingsError || error instanceof ConfigError) return exitCodes.usage;
-    return error instanceof CommandError ? error.exitCode : exitCodes.failed;
+    const exitCode = reportError(error, terminal);
+    const mayConcernFile = exitCode === exitCodes.failed || exitCode === exitCodes.usage;
+    const explanation = mayConcernFile ? explainUnmounted(paths, error, terminal.env) : undefined;
+    if (explanation !== undefined) terminal.err(`slipway: ${explanation}\n`);
+    return exitCode;
   }
 }
 
-async function parseAndRun(typed: readonly string[], terminal: Terminal): Promise<void> {
+/** Prints an expected error, and returns its exit code. @throws any other error */
+function reportError(error: unknown, terminal: Terminal): number {
+  // Commander has already printed the error or the requested help.
+  if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usage;
+  if (error instanceof SilentExitError) return error.exitCode;
+  const message = expectedErrorMessage(error);
+  if (message === undefined) throw error;
+  // The message may contain untrusted text from a service, a node or a file.
+  terminal.err(`slipway: ${message.split('\n').map(printable).join('\n')}\n`);
+  if (error instanceof SettingsError || error instanceof ConfigError) return exitCodes.usage;
+  return error instanceof CommandError ? error.exitCode : exitCodes.failed;
+}
+
+/** @param paths receives the paths on the command line, before the command runs */
+async function parseAndRun(typed: readonly string[], terminal: Terminal, paths: string[]): Promise<void> {
   const { args, showsAll } = parseHelpRequest(typed, commandNames);
   const slipway = await slipwayCommand(args, terminal, showsAll ? formatFullHelp : formatShortHelp);
   if (args.some(isHelpFlag)) (await import('./help/examples.js')).addExamples(slipway);
+  slipway.hook('preAction', (_, command) => void paths.push(...pathArguments(command)));
   await slipway.parseAsync([...args], { from: 'user' });
 }
 

@@ -15,6 +15,7 @@ import { type Host, parseHost } from '../../site/hosts.js';
 import { isOnKubernetes, isSite, layoutOf } from '../../site/layout.js';
 import { siteNetwork } from '../../site/network.js';
 import { siteRevocations } from '../../site/revocations.js';
+import { findContainerEngine } from '../../site/runtime/container-engine.js';
 import { installSite, type Runtime } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
 import { settingsSchemas } from '../../site/settings.js';
@@ -100,6 +101,7 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
   const runtime = chooseRuntime(directory, options);
   // Fail before the first file is written if the provisioner could not start.
   if (needsEventLogHere(site, runtime, terminal)) loadLmdb();
+  const engine = runtime === 'compose' ? findContainerEngine(terminal.env) : undefined;
   const isReplaced = isSite(directory);
   const created = await createSite({
     directory,
@@ -109,6 +111,7 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
     production: options.production === true,
     publish: (options.publish ?? options.kubernetes ?? options.production) === true,
     runtime,
+    isRootless: engine?.isRootless,
     revocations: isReplaced ? siteRevocations(site, terminal) : undefined,
     now: terminal.now(),
   });
@@ -125,7 +128,7 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
     let isClosed = created.isNew && options.production === true;
     if (isClosed && runtime === 'systemd') isClosed = !(await openNewStore(context, terminal));
     const { preset, isNew } = created;
-    terminal.out(nextSteps({ site, network, runtime, context, saved, preset, isNew, isClosed }));
+    terminal.out(nextSteps({ site, network, runtime, engine, context, saved, preset, isNew, isClosed }));
   } finally {
     // The files have changed even if a unit does not start, and a second run would have nothing to list.
     if (!created.isNew) terminal.out(describeChanges(site, created, runtime));

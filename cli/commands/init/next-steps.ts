@@ -1,5 +1,6 @@
 // Formats the steps that follow `slipway init`.
 
+import { unlessLost } from '../../../shared/model/empty-store.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { lifetimeDays } from '../../site/certs/lifetimes.js';
 import type { SavedContext, SiteContext } from '../../site/context.js';
@@ -9,6 +10,7 @@ import { sitePaths } from '../../site/file-table.js';
 import { installCommands } from '../../site/kubernetes/advice.js';
 import { siteFile } from '../../site/layout.js';
 import type { SiteNetwork } from '../../site/network.js';
+import type { ContainerEngine } from '../../site/runtime/container-engine.js';
 import type { Runtime } from '../../site/runtime/runtime.js';
 import { isPublishing, readSettings } from '../../site/settings.js';
 
@@ -17,6 +19,8 @@ export interface WrittenSite {
   readonly site: string;
   readonly network: SiteNetwork;
   readonly runtime: Runtime;
+  /** Set for a Compose site. */
+  readonly engine: ContainerEngine | undefined;
   readonly preset: Preset;
   readonly context: SiteContext;
   /** Undefined with --no-context. */
@@ -26,9 +30,11 @@ export interface WrittenSite {
   readonly isClosed: boolean;
 }
 
-const openStep = `An empty store enrols no machine, because it may replace a lost one. Open this new site's store, once the services run:
+const openStep = `Open the new store, so that machines can enrol:
 
-  slipway identity open
+  slipway identity open --wait
+
+${unlessLost}.
 
 `;
 
@@ -56,13 +62,13 @@ ${machineSteps(written)}
 ${adoptsBackups ? backupStep : ''}`;
 }
 
-function startSteps({ site, runtime, preset }: WrittenSite): string {
+function startSteps({ site, runtime, engine, preset }: WrittenSite): string {
   switch (runtime) {
     case 'compose':
       return `Start the services:
 
   cd ${shellWord(site)}
-  docker compose up -d`;
+  ${engine?.program} compose up -d`;
     case 'kubernetes':
       return `Set image.registry in ${sitePaths.helmValues}, start the services, and point the site's host at the Service slipway:
 

@@ -20,6 +20,7 @@ import { restoreCommands } from '../../site/kubernetes/advice.js';
 import { siteFile } from '../../site/layout.js';
 import type { NewerCas } from '../../site/restore/newer-cas.js';
 import { type RestoredSite, type RestoreOptions, restoreSite } from '../../site/restore/restore-site.js';
+import { findContainerEngine } from '../../site/runtime/container-engine.js';
 import { installSite } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
 import { isPublishing, readSettings } from '../../site/settings.js';
@@ -92,7 +93,7 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
         await installSite(site, restored.runtime, terminal, restored.readers);
       } finally {
         // The site is restored even if a unit does not start.
-        terminal.out(nextSteps(site, restored, context));
+        terminal.out(nextSteps(site, restored, context, terminal.env));
       }
     });
 }
@@ -128,14 +129,16 @@ function nextSteps(
   site: string,
   { manifest, runtime, store, kept, newerCas }: RestoredSite,
   context: SavedContext,
+  env: Terminal['env'],
 ): string {
   const { created, leftOut } = manifest;
   const list = (lines: readonly string[]) => lines.map((line) => `  ${printable(line)}\n`).join('');
+  const engine = runtime === 'compose' ? findContainerEngine(env) : undefined;
   const start = {
     manual: (['discovery', 'provisioner'] as const).map(
       (name) => `slipway ${name} --config ${quoteWord(siteFile(site, sitePaths[name]))}`,
     ),
-    compose: ["docker compose up -d --force-recreate    # in the site's directory"],
+    compose: [`${engine?.program} compose up -d --force-recreate    # in the site's directory`],
     kubernetes: restoreCommands(site),
     systemd: [],
   }[runtime];

@@ -45,6 +45,8 @@ export interface SiteOptions extends PresetOptions {
   /** Switches the site to published profiles, and makes its operator an admin. A site that publishes does not need it. */
   readonly publish: boolean;
   readonly runtime: Runtime;
+  /** True if a rootless engine runs the site's containers. */
+  readonly isRootless?: boolean | undefined;
   /** Undefined if the site is new. */
   readonly revocations?: RevocationLookup | undefined;
   readonly now: Date;
@@ -121,7 +123,8 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   }
   for (const { path, text } of settings) files.push({ path, text, isPrivate: false });
   if (preset.helper === 'starter') files.push({ ...file('helper', helperScript), isProgram: true });
-  if (layout === 'compose') files.push(file('compose', composeYaml(directory, publishedPorts(network))));
+  if (layout === 'compose')
+    files.push(file('compose', composeYaml(directory, publishedPorts(network), options.isRootless)));
 
   const units = runtime === 'systemd' ? unitFiles() : [];
   const copies = keepEdits(directory, [...files, ...units], preset.removedFiles, now);

@@ -14,8 +14,14 @@ import { volumeOf } from './compose-project.js';
 /** The user IDs for a site that root creates. The images' own ID, 1000, usually belongs to a person on the host. */
 const serviceUsers = { discovery: 7410, provisioner: 7420 } as const;
 
-/** Returns the compose file for the site in this directory. It keeps the project and the volume that an existing file names. */
-export function composeYaml(directory: string, published: PublishedPorts): string {
+/**
+ * Returns the compose file for the site in this directory. It keeps the project and the volume that an existing file names.
+ *
+ * The mounts have SELinux's shared label. With a private one, "compose run" would take a directory from the running service.
+ *
+ * @param isRootless as in {@link installCompose}, which corrects the users
+ */
+export function composeYaml(directory: string, published: PublishedPorts, isRootless = false): string {
   // Without an address, Docker publishes a port on both IPv4 and IPv6.
   const port = (name: keyof PublishedPorts) =>
     JSON.stringify(`${published[name].replace(/^(0\.0\.0\.0|\[::\]):/, '')}:${ports[name]}`);
@@ -23,7 +29,7 @@ export function composeYaml(directory: string, published: PublishedPorts): strin
     image: slipway-${name}
 ${buildOf(name)}    pull_policy: never
     command: [--config, ${systemDirectory}/${name}/${name}.yaml]
-    user: "${userOf(directory, name).join(':')}"
+    user: "${userOf(directory, name, isRootless).join(':')}"
     read_only: true
     tmpfs: [/tmp]
     cap_drop: [ALL]
@@ -41,8 +47,8 @@ ${buildOf(name)}    pull_policy: never
     ulimits:
       nofile: {soft: 16384, hard: 16384}
     volumes:
-      - ./public:${systemDirectory}/public:ro
-      - ./${name}:${systemDirectory}/${name}:ro`;
+      - ./public:${systemDirectory}/public:ro,z
+      - ./${name}:${systemDirectory}/${name}:ro,z`;
   const project = readCompose(directory)?.get('name');
   const projectLine = project === undefined ? '' : `name: ${JSON.stringify(project)}\n`;
   return `# Start the site with "docker compose up -d". See docs/guides/deploy.md in the Slipway package.
@@ -69,16 +75,22 @@ volumes:
 `;
 }
 
-/** Sets the owners of the mounts, and adapts the compose file to this host, keeping the operator's edits. */
-export async function installCompose(directory: string): Promise<void> {
+/**
+ * Sets the owners of the mounts, and adapts the compose file to this host, keeping the operator's edits.
+ *
+ * @param isRootless true if the engine maps the calling user to user 0 of its containers
+ */
+export async function installCompose(directory: string, isRootless: boolean): Promise<void> {
   const document = readCompose(directory);
   const before = JSON.stringify(document);
   for (const mount of mounts) chmodSync(join(directory, mount), 0o755);
   for (const name of services) {
-    const user = userOf(directory, name);
+    const user = userOf(directory, name, isRootless);
     if (process.geteuid?.() === 0) chownTree(realpathSync(join(directory, name), 'buffer'), user);
     if (!document?.hasIn(['services', name])) continue;
-    document.setIn(['services', name, 'user'], user.join(':'));
+    // An operator's own mapping of users, such as Podman's keep-id, decides which one can read the files.
+    const hasOwnMapping = isRootless && document.hasIn(['services', name, 'userns_mode']);
+    if (!hasOwnMapping) document.setIn(['services', name, 'user'], user.join(':'));
     const clone = String(document.getIn(['services', name, 'build', 'context']));
     if (clone.startsWith('/') && !existsSync(clone)) document.deleteIn(['services', name, 'build']);
   }
@@ -89,8 +101,9 @@ export async function installCompose(directory: string): Promise<void> {
     );
 }
 
-/** A container runs as the owner of its directory, unless that is root. */
-function userOf(directory: string, name: Service): [uid: number, gid: number] {
+/** A container runs as the owner of its directory, unless that is the host's root. */
+function userOf(directory: string, name: Service, isRootless: boolean): [uid: number, gid: number] {
+  if (isRootless) return [0, 0];
   const { uid, gid } = statSync(join(directory, name));
   return uid === 0 ? [serviceUsers[name], serviceUsers[name]] : [uid, gid];
 }

@@ -8,6 +8,7 @@ import { services } from '../file-table.js';
 import { writeGitignores } from '../gitignore.js';
 import { createSecretsDirectory } from '../publishing.js';
 import { installCompose } from './compose.js';
+import { findContainerEngine } from './container-engine.js';
 import { hasUnitFailed, installUnits, startUnits } from './systemd.js';
 import { waitForServices } from './wait-for-services.js';
 
@@ -32,7 +33,7 @@ export async function installSite(
   await createSecretsDirectory(site);
   for (const message of await writeGitignores(site)) warn(message);
   if (runtime === 'systemd') await installUnits();
-  if (runtime === 'compose') await installCompose(site);
+  if (runtime === 'compose') await installCompose(site, findContainerEngine(terminal.env).isRootless);
   await grantAccess(site, readers);
   for (const service of services)
     for (const { message } of await findUnreadable(site, service)) warn(message);

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { chown, mkdir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { errorCode } from '../../../../shared/errors.js';
 import { replaceFile, syncFolder } from '../../../../shared/files/replace-file.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import { makeLockFile, tryToWrite } from '../local/disk.js';
@@ -80,15 +81,23 @@ export async function buildStores(
     await mkdir(folder);
     await fillStores(folder, site, source);
     await replaceFile(join(folder, restoreMarker), id, { mode: 0o644 });
-    // Root may restore for a provisioner that runs as the owner of data_dir.
-    const { uid, gid } = await stat(dataDir);
-    if (process.geteuid?.() === 0)
-      for (const name of ['', ...(await readdir(folder, { recursive: true }))])
-        await chown(join(folder, name), uid, gid);
+    if (process.geteuid?.() === 0) await giveToOwnerOf(dataDir, folder);
     await rename(folder, join(dataDir, phases.committed));
     await syncFolder(dataDir);
   } finally {
     await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** Root may restore for a provisioner that runs as the owner of data_dir. */
+async function giveToOwnerOf(dataDir: string, folder: string): Promise<void> {
+  const { uid, gid } = await stat(dataDir);
+  try {
+    for (const name of ['', ...(await readdir(folder, { recursive: true }))])
+      await chown(join(folder, name), uid, gid);
+  } catch (error) {
+    // Under a rootless container engine, the provisioner itself is user 0, and has no capabilities.
+    if (errorCode(error) !== 'EPERM') throw error;
   }
 }
 

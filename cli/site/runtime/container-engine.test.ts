@@ -1,0 +1,39 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { mounts } from '../layout.js';
+import { installCompose } from './compose.js';
+import { findContainerEngine } from './container-engine.js';
+
+const rootlessPodman = `echo '{"host":{"security":{"rootless":true}}}'`;
+
+test.each([
+  ['no engine', {}, 'docker', false],
+  ['Docker', { docker: `echo '{"SecurityOptions":["name=seccomp"]}'` }, 'docker', false],
+  ['rootless Docker', { docker: `echo '{"SecurityOptions":["name=rootless"]}'` }, 'docker', true],
+  ['only Podman', { podman: rootlessPodman }, 'podman', true],
+  ['Podman, and a Docker that needs sudo', { docker: 'exit 1', podman: rootlessPodman }, 'docker', false],
+])('finds the engine of a user with %s', (_, programs, program, isRootless) => {
+  const PATH = testFolder();
+  for (const [name, script] of Object.entries(programs))
+    writeFileSync(join(PATH, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  expect(findContainerEngine({ PATH }, 1000)).toEqual({ program, isRootless });
+});
+
+test("a rootless engine's containers run as user 0, unless the operator has mapped the users", async () => {
+  const site = testFolder();
+  for (const mount of mounts) mkdirSync(join(site, mount));
+  const mapped = { user: '1000:1000', userns_mode: 'keep-id' };
+  const file = join(site, 'docker-compose.yml');
+  writeFileSync(
+    file,
+    JSON.stringify({ services: { discovery: { user: '7410:7410' }, provisioner: mapped } }),
+  );
+  await installCompose(site, true);
+  expect(parse(readFileSync(file, 'utf8')).services).toEqual({
+    discovery: { user: '0:0' },
+    provisioner: mapped,
+  });
+});
