@@ -1,19 +1,28 @@
-// Follows "Run in containers" in docs/guides/deploy.md and the backup guide, with their own commands and a real agent.
-// Only the host name, the directories and the clock differ.
+// Follows "Run two containers" in the README, the deploy guide and the backup guide, with their own commands and real agents.
+// Only the host name, the directories and the clock differ, and a container's exec stands in for ssh.
 
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { projectRoot } from '../../cli/files/project-root.js';
+import { buildPackages } from '../../packaging/agent/archives.js';
+import { writeChecksums } from '../../packaging/agent/checksums.js';
+import { inspectRuntime } from '../../packaging/agent/runtime.js';
+import { productVersion } from '../../shared/telemetry/version.js';
+import { Container, docker } from '../machine/container.js';
 import { MovableClock } from '../support/movable-clock.js';
 import { boot } from './agent.js';
 import { describeWithCompose } from './compose.js';
 import { block } from './guide.js';
 
-const patiently = { timeout: 240_000, interval: 2_000 };
+const patiently = { timeout: 240_000, interval: 1_000 };
+
+const readme = block('README', '--compose');
+const releaseCommand = block('deploy', 'npm run package').trim();
+const name = 'web-2.example.net';
 
 function newHost(compose: string) {
   const root = mkdtempSync('/tmp/slipway-site-');
@@ -27,7 +36,6 @@ function newHost(compose: string) {
     const local = script
       .replaceAll('/srv/', `${root}/srv/`)
       .replace('/usr/local/bin/', `${root}/bin/`)
-      .replace('provisioner.example.net', 'localhost')
       .replaceAll('docker compose', compose);
     return (await promisify(execFile)('sh', ['-ec', `exec </dev/null\n${local}`], { cwd, env })).stdout;
   };
@@ -42,10 +50,60 @@ function newHost(compose: string) {
   return { root, run, inSite };
 }
 
+type Host = ReturnType<typeof newHost>;
+
+/** Runs the README's block against a server with systemd, which is then removed, and checks the server's certificate. */
+async function followReadme({ root, run }: Host, commands: string): Promise<void> {
+  const network = basename(root).toLowerCase();
+  await docker('network', 'create', network);
+  const server = new Container({ target: 'server', network, hostname: 'web-1', mounts: [] });
+  try {
+    await server.start();
+    const ssh = `#!/bin/sh\nshift\nexec docker exec -i --user admin ${network}-web-1 "$@"\n`;
+    writeFileSync(join(root, 'bin/ssh'), ssh, { mode: 0o755 });
+    // The agents on this host reach the site at this address too, so the network stays until the test ends.
+    const address = await docker(
+      'network',
+      'inspect',
+      '--format',
+      '{{(index .IPAM.Config 0).Gateway}}',
+      network,
+    );
+    const output = await run(commands.replace('site.example.net', address), projectRoot());
+    expect(output).toContain('web-1.example.net is configured');
+    const certificate = new X509Certificate(
+      await server.run('cat $(find /etc /var/lib -path "*/tls/cert.pem")'),
+    );
+    expect(certificate.checkHost('web-1.example.net')).toBeDefined();
+    expect(certificate.verify(new X509Certificate(await run('slipway ca show')).publicKey)).toBe(true);
+    await expect.poll(() => run('slipway status'), patiently).toContain('is well');
+  } finally {
+    onTestFinished(async () => void (await docker('network', 'rm', network)));
+    await server.remove();
+  }
+}
+
+/** Runs a command line in a terminal, and types the answer once the output shows the prompt. Returns the output. */
+function type({ run }: Host, line: string, prompt: string, answer: string): Promise<string> {
+  return run(`: >typescript
+    (timeout 120 sh -c 'until tail -n +2 typescript | grep -qF ${prompt}; do sleep 0.2; done'; echo ${answer}) |
+      timeout 120 script --quiet --flush --return --command '${line}' typescript`);
+}
+
+test("the README's commands are those of the deploy guide", () => {
+  const guide = ['npm run package', 'docker build', '/srv/site --host', 'identity open'];
+  for (const line of guide.flatMap((text) => block('deploy', text).trim().split('\n')))
+    expect(readme).toContain(line.replace('provisioner.example.net', 'site.example.net'));
+});
+
 describeWithCompose('a site in two containers', (command) => {
+  test("gets its first node by the README's commands alone", { tags: 'extended' }, async () => {
+    await followReadme(newHost(command.join(' ')), readme);
+  });
+
   test('renews a node before and after its restore, and gives no name away without its volume', async () => {
-    const { root, run, inSite } = newHost(command.join(' '));
-    await run(block('deploy', 'docker build'), projectRoot());
+    const host = newHost(command.join(' '));
+    const { root, run, inSite } = host;
     const clock = new MovableClock(join(root, 'clock'));
     const volumes = [`${root}/clock:${root}/clock:ro`];
     const pace = { SLIPWAY_REPORT_INTERVAL: '1s', SLIPWAY_CHECK_IN_INTERVAL: '2s' };
@@ -55,7 +113,21 @@ describeWithCompose('a site in two containers', (command) => {
     };
     mkdirSync(join(root, 'srv/site'));
     writeFileSync(join(root, 'srv/site/docker-compose.override.yml'), JSON.stringify({ services }));
-    await run(block('deploy', '--compose'));
+    // The README's release takes more than a minute to build, so only the test above runs that command.
+    const outputDirectory = join(root, 'srv/release');
+    const runtime = inspectRuntime(process.execPath);
+    await buildPackages({ runtime, version: productVersion(), outputDirectory, formats: ['deb'] });
+    await writeChecksums(outputDirectory);
+    await followReadme(host, readme.replace(releaseCommand, 'true'));
+
+    // Like ssh, the reader asks while the command still runs.
+    const reader = 'read -r event; printf Password:; sleep 2; read -r line </dev/tty; echo got $line';
+    const piped = `timeout --foreground 8 slipway events --earliest --follow | (${reader}; cat >/dev/null)`;
+    expect(await type(host, piped, 'Password:', 'secret')).toContain('got secret');
+    await run('slipway identity retire web-1.example.net');
+    await expect(run('slipway backup /data/site.tar.gz --site /srv/site')).rejects.toThrow(
+      '/data/site.tar.gz is not mounted',
+    );
 
     const inspect =
       'docker inspect --format "{{.State.Health.Status}} {{.HostConfig.ReadonlyRootfs}}" $(docker compose ps -q)';
@@ -76,11 +148,10 @@ describeWithCompose('a site in two containers', (command) => {
       certificate: { directory: 'tls', lifetime: '10h' },
     };
     writeFileSync(join(root, 'profiles.yaml'), JSON.stringify({ profiles: [profile] }));
-    await run(block('deploy', 'identity open'));
     await run('slipway apply --yes');
     const userData = await run('slipway user-data --uses 2');
-    const switchOff = boot(root, userData, clock);
-    await expect.poll(() => run('slipway fleet --state confirmed'), patiently).toContain('web-1');
+    const switchOff = boot(root, userData, clock, name);
+    await expect.poll(() => run('slipway fleet --state confirmed'), patiently).toContain(name);
     const certificate = () => new X509Certificate(readFileSync(join(root, 'node/tls/cert.pem')));
     const renewal = async ({ serialNumber }: X509Certificate) => {
       clock.advance(9 * 3_600_000);
@@ -114,23 +185,30 @@ describeWithCompose('a site in two containers', (command) => {
     await inSite('docker compose down --volumes; docker compose up -d');
     const stranger = join(root, 'stranger');
     mkdirSync(stranger);
-    boot(stranger, userData, clock);
+    boot(stranger, userData, clock, name);
     await expect.poll(() => run('slipway apply --yes').catch(() => ''), patiently).toContain('revision');
     const refusals = () => run('slipway identity pending --json').catch(() => '');
     await expect.poll(refusals, patiently).toContain('ENROLMENT_CLOSED');
     const problems = async () => JSON.parse(await run('slipway status --json || true')).siteProblems.problems;
     expect(await problems()).toMatchObject([
-      { advice: expect.stringMatching(/slipway restore.*identity open/) },
+      { advice: expect.stringMatching(/identity open.*slipway restore/) },
     ]);
+    const switchOffAgain = boot(root, userData, clock, name);
+    await expect
+      .poll(problems, patiently)
+      .toMatchObject([{ advice: expect.stringMatching(/slipway restore.*identity open/) }]);
+    const declined = await type(host, 'slipway identity open | cat', 'y/N', 'n');
+    expect(declined).toMatch(/the store is lost.*cancelled/s);
+    await switchOffAgain();
 
     await inSite('docker compose down');
     const second = certificate();
     await run(block('back-up-and-restore', '--compose').replace('--compose', '--compose --force'));
-    boot(root, userData, clock);
+    boot(root, userData, clock, name);
     await expect.poll(refusals, patiently).toContain('KEY_MISMATCH');
     await renewal(second);
     expect(await problems()).toMatchObject([{ kind: 'ENROLMENT_CLOSED' }]);
-    await run('slipway apply --yes; slipway identity open');
+    await run(`slipway apply --yes; ${block('deploy', 'identity open')}`);
     expect(await problems()).toEqual([]);
     expect(existsSync(join(stranger, 'node/tls'))).toBe(false);
     // Another new volume must not receive the store of this restore.

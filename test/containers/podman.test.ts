@@ -1,0 +1,72 @@
+// Follows "Rootless Podman" in docs/guides/deploy.md as a user without Docker, with a real agent.
+// Docker builds the images, so that the test needs no registry, and the test starts Podman's socket without systemd.
+
+import { X509Certificate } from 'node:crypto';
+import { chmodSync, cpSync, mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { projectRoot } from '../../cli/files/project-root.js';
+import { docker } from '../machine/container.js';
+import { testFolder } from '../support/fakes/fake-terminal.js';
+import { MovableClock } from '../support/movable-clock.js';
+import { boot } from './agent.js';
+import { hasDocker } from './compose.js';
+import { block } from './guide.js';
+import { canRunRootless, type RootlessUser, rootlessUser } from './rootless-user.js';
+
+const patiently = { timeout: 120_000, interval: 1_000 };
+const targets = ['discovery', 'provisioner', 'cli'];
+
+const hostNetwork = `services:
+  discovery: { network_mode: host, ports: !reset [] }
+  provisioner: { network_mode: host, ports: !reset [], extra_hosts: ["discovery:127.0.0.1"] }`;
+
+async function loadImages({ home, run }: RootlessUser): Promise<void> {
+  const tagOf = (target: string) => `slipway-test-podman-${target}`;
+  for (const target of targets) {
+    await docker('build', '--target', target, '--tag', tagOf(target), projectRoot());
+    onTestFinished(async () => void (await docker('image', 'rm', '--no-prune', tagOf(target))));
+  }
+  const archive = join(home, 'images.tar');
+  await docker('save', '--output', archive, ...targets.map(tagOf));
+  chmodSync(archive, 0o644);
+  await run(`podman load --input ${archive}; rm -f ${archive}`);
+  for (const target of targets) await run(`podman tag ${tagOf(target)} slipway-${target}`);
+}
+
+test.skipIf(!hasDocker || !canRunRootless)(
+  'a node joins a site under rootless Podman, which a restore keeps',
+  async ({ annotate }) => {
+    const user = await rootlessUser();
+    const { home, run } = user;
+    await loadImages(user);
+    cpSync(join(projectRoot(), 'deploy/compose/slipway'), join(home, 'deploy/compose/slipway'));
+    // Podman's own network needs this device, which only root may use on a host without udev.
+    if ((await run('test -w /dev/net/tun || echo denied')) !== '') {
+      await annotate("the containers use the host's network, because users cannot open /dev/net/tun");
+      await run(`mkdir site; echo '${hostNetwork}' >site/docker-compose.override.yml`);
+    }
+
+    const output = await run(
+      block('deploy', 'podman compose up').replace('provisioner.example.net', 'localhost'),
+    );
+    expect(output).toMatch(/podman compose up -d.*Enrolment is open/s);
+    expect(await run('find site ! -user "$USER"')).toBe('');
+    const profile = { name: 'web', match: { identity: 'web-*' }, certificate: { directory: 'tls' } };
+    await run(`echo '${JSON.stringify({ profiles: [profile] })}' >profiles.yaml; slipway apply --yes`);
+    const node = testFolder();
+    mkdirSync(join(node, 'clock'));
+    boot(node, await run('slipway user-data'), new MovableClock(join(node, 'clock')));
+    await expect.poll(() => run('slipway fleet --state confirmed'), patiently).toContain('web-1');
+    const certificate = new X509Certificate(readFileSync(join(node, 'node/tls/cert.pem')));
+    expect(certificate.verify(new X509Certificate(await run('slipway ca show')).publicKey)).toBe(true);
+
+    // Podman would otherwise accept this file, and discard it with the container.
+    await expect(run('slipway backup /var/tmp/site.tar.gz --site site')).rejects.toThrow('is not mounted');
+    await run(`slipway backup site.tar.gz --site site
+    (cd site && podman compose down --volumes)
+    slipway restore site.tar.gz site --force
+    cd site && podman compose up -d`);
+    await expect.poll(() => run('slipway identity list').catch(() => ''), patiently).toContain('web-1');
+  },
+);
