@@ -147,11 +147,16 @@ async function askIfStoreIsLost(
 ): Promise<void> {
   const { site, nodeKeys } = await connection.call(ProvisionerServiceService.getStatus, {});
   if (!nodeKeys?.storeIsNew) return;
+  // The status lags behind discovery's refusals by a few seconds, and an older provisioner's lacks storeIsLost.
   const { machines } = await listPending(connection, terminal);
   const enrolled = machines.filter(({ refusal }) => refusal !== undefined && isOfEnrolledNode(refusal));
-  if (enrolled.length === 0) return;
+  if (!nodeKeys.storeIsLost && enrolled.length === 0) return;
+  const example = enrolled[0]?.refusal?.identity;
+  const missing = example
+    ? `${count(enrolled.length, 'enrolled node')}, such as ${printable(example)}`
+    : 'enrolled nodes';
   terminal.err(
-    `warning: the store is lost: it lacks ${count(enrolled.length, 'enrolled node')}, such as ${printable(enrolled[0]?.refusal?.identity ?? '')}.\n` +
+    `warning: the store is lost: it lacks ${missing}.\n` +
       'Once it is open, any machine with a valid token can take a name that you have not approved. To keep the names, run "slipway restore" instead.\n',
   );
   if (terminal.ask === undefined || yes) return;

@@ -84,6 +84,7 @@ export interface Conflict {
   /** Undefined if not reported. */
   readonly newcomerBootId: BootId | undefined;
   readonly newcomerKey?: KeyFingerprint | undefined;
+  readonly isNewcomerEnrolled?: true;
 }
 
 /** An event that can change a host. */

@@ -10,7 +10,7 @@ import type { StalenessPolicy } from '../staleness.js';
 
 export interface WatchListenerOptions {
   readonly onEvent: (event: NodeEvent) => void;
-  readonly enrolmentSwitch: { sighted(node: NodeEvent['node']): void };
+  readonly enrolmentSwitch: { sighted(event: NodeEvent): void };
   readonly onReadinessChange: () => void;
   readonly meters: { sighted(type: NodeEvent['type'] | 'INVALID'): void };
   readonly staleness: StalenessPolicy;
@@ -24,7 +24,7 @@ export function watchListener(options: WatchListenerOptions): SightingsOptions['
   return {
     event: (event) => {
       if (!isCheckIn(event)) meters.sighted(event.type);
-      enrolmentSwitch.sighted(event.node);
+      enrolmentSwitch.sighted(event);
       onEvent(event);
     },
     skipped: (discovery, why) => {

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
+import { sighted } from '../../../../test/support/node-events.js';
+import type { NodeEvent } from '../../model/node-event.js';
 
 test('another event log closes enrolment for new nodes only, until it is opened', async () => {
   const { enroller, enrolmentSwitch, eventLog, token, refused } = await openNodeKeys();
@@ -52,12 +54,18 @@ test('with empty_store closed, a new store enrols nobody until it is opened, and
   expect(enrolmentSwitch.closure).toBe('NEW');
 });
 
-test('an empty store counts as lost once a sighted node is enrolled, and stays closed until it is opened', async () => {
+const { node } = sighted('n1');
+const conflict = { type: 'CONFLICT', node, newcomerAddress: '', newcomerBootId: undefined } as const;
+
+test.each<[string, NodeEvent]>([
+  ['is sighted', { type: 'SIGHTED', node: { ...node, enrolled: true } }],
+  ['finds its name claimed', { ...conflict, isNewcomerEnrolled: true }],
+])('an empty store counts as lost once an enrolled node %s, and stays closed', async (_, event) => {
   const { enroller, enrolmentSwitch, token } = await openNodeKeys({ closesEmptyStore: true });
   await enrolmentSwitch.watch();
-  enrolmentSwitch.sighted({ enrolled: false });
+  enrolmentSwitch.sighted(conflict);
   expect(enrolmentSwitch.closure).toBe('NEW');
-  enrolmentSwitch.sighted({ enrolled: true });
+  enrolmentSwitch.sighted(event);
   expect(enrolmentSwitch.closure).toBe('LOST');
   const keyless = { identity: machine('n2', 2).identity };
   expect(await enroller.settle(keyless)).toMatchObject({ kind: 'DEFERRED', cause: 'ENROLMENT_CLOSED' });

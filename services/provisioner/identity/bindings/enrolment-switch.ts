@@ -7,7 +7,7 @@ import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import { emptyStoreAdvice, isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { type EnrolmentClosure, isEmptyStore } from '../../model/binding.js';
-import type { SightedNode } from '../../model/node-event.js';
+import type { NodeEvent } from '../../model/node-event.js';
 import { isRestoredSince, noLogId } from '../../model/restored.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
@@ -62,9 +62,11 @@ export class EnrolmentSwitch {
     return this.closure !== undefined;
   }
 
-  /** Call it for the nodes of every member, so that all members give the same advice. */
-  sighted({ enrolled }: Pick<SightedNode, 'enrolled'>): void {
-    if (enrolled) this.#hasSeenEnrolledNode = true;
+  /** Call it for the events of every member, so that all members give the same advice. */
+  sighted(event: NodeEvent): void {
+    // If another machine has claimed its name first, an enrolled node appears only in a conflict.
+    const isNewcomerEnrolled = event.type === 'CONFLICT' && event.isNewcomerEnrolled;
+    if (event.node.enrolled || isNewcomerEnrolled) this.#hasSeenEnrolledNode = true;
   }
 
   /** Keeps {@link closure} current until {@link stop}. */

@@ -48,6 +48,7 @@ interface NodeKeysStatus {
   readonly mode: string;
   readonly enrolmentClosed: boolean;
   readonly storeIsNew?: true;
+  readonly storeIsLost?: true;
 }
 
 const pruneIntervalMs = 3_600_000;
@@ -124,7 +125,12 @@ export class NodeKeys {
   status(): NodeKeysStatus | undefined {
     if (this.mode === 'off') return undefined;
     const { closure, isClosed } = this.enrolmentSwitch;
-    return { mode: this.mode, enrolmentClosed: isClosed, ...(isEmptyStore(closure) && { storeIsNew: true }) };
+    return {
+      mode: this.mode,
+      enrolmentClosed: isClosed,
+      ...(isEmptyStore(closure) && { storeIsNew: true }),
+      ...(closure === 'LOST' && { storeIsLost: true }),
+    };
   }
 
   start(): void {

@@ -64,6 +64,7 @@ export function toNodeEvent(event: WireEvent, discovery: string, discoveryAddres
         newcomerAddress: event.newcomer?.address ?? '',
         newcomerBootId: parseBootId(event.newcomer?.bootId ?? ''),
         newcomerKey: parseFingerprint(event.newcomer?.nodeKey ?? ''),
+        ...(event.newcomer?.enrolled && { isNewcomerEnrolled: true }),
       };
     default:
       throw new InvalidEventError(`unknown event type ${event.type}`);

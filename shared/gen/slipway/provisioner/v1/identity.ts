@@ -97,7 +97,11 @@ export interface NodeKeysStatus {
   /** True if no new node can enrol until an operator opens enrolment. */
   enrolmentClosed: boolean;
   /** True if enrolment is closed because the store is new, and so may replace a lost one. See the setting empty_store. */
-  storeIsNew?: boolean | undefined;
+  storeIsNew?:
+    | boolean
+    | undefined;
+  /** True if the store is new, and a node has reported that it is enrolled, so that the store replaces a lost one. */
+  storeIsLost?: boolean | undefined;
 }
 
 /** The request for ListIdentities. */
@@ -476,7 +480,7 @@ export const Binding: MessageFns<Binding> = {
 };
 
 function createBaseNodeKeysStatus(): NodeKeysStatus {
-  return { mode: "", enrolmentClosed: false, storeIsNew: undefined };
+  return { mode: "", enrolmentClosed: false, storeIsNew: undefined, storeIsLost: undefined };
 }
 
 export const NodeKeysStatus: MessageFns<NodeKeysStatus> = {
@@ -489,6 +493,9 @@ export const NodeKeysStatus: MessageFns<NodeKeysStatus> = {
     }
     if (message.storeIsNew !== undefined) {
       writer.uint32(24).bool(message.storeIsNew);
+    }
+    if (message.storeIsLost !== undefined) {
+      writer.uint32(32).bool(message.storeIsLost);
     }
     return writer;
   },
@@ -530,6 +537,14 @@ export const NodeKeysStatus: MessageFns<NodeKeysStatus> = {
             message.storeIsNew = reader.bool();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.storeIsLost = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -550,6 +565,7 @@ export const NodeKeysStatus: MessageFns<NodeKeysStatus> = {
     message.mode = object.mode ?? "";
     message.enrolmentClosed = object.enrolmentClosed ?? false;
     message.storeIsNew = object.storeIsNew ?? undefined;
+    message.storeIsLost = object.storeIsLost ?? undefined;
     return message;
   },
 };

@@ -79,7 +79,11 @@ export interface NodeKeysStatus {
   /** True if no new node can enrol until an operator opens enrolment. */
   enrolmentClosed: boolean;
   /** True if enrolment is closed because the store is new, and so may replace a lost one. See the setting empty_store. */
-  storeIsNew?: boolean | undefined;
+  storeIsNew?:
+    | boolean
+    | undefined;
+  /** True if the store is new, and a node has reported that it is enrolled, so that the store replaces a lost one. */
+  storeIsLost?: boolean | undefined;
 }
 
 /** The request for ListIdentities. */
