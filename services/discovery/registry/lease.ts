@@ -209,5 +209,6 @@ export function announcedNode(from: Announcement, now: number): Node {
     lastSeen: now,
     source: from.source,
     nodeKey: from.nodeKey,
+    enrolled: from.enrolled,
   };
 }
