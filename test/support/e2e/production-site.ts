@@ -90,9 +90,7 @@ export async function openWithNode(site: ProductionSite, env: Record<string, str
   const { ok, hasProblems, shows, boot, apply, backUp } = site;
   const services = site.start(site.site, env);
   await hasProblems(['ENROLMENT_CLOSED', 'NO_REVISION']);
-  expect(await ok('status')).toMatch(
-    /^Site \S+ is new.*slipway identity open.*slipway\s+restore.*slipway apply/s,
-  );
+  await shows(/^Site \S+ is new.*slipway identity open.*slipway\s+restore.*slipway apply/s, 'status');
   await ok('identity', 'open');
   await apply();
   const userData = await ok('user-data', '--uses', '2');
