@@ -3,8 +3,6 @@
 // The two look alike, so a store counts as lost only once a node reports that it is enrolled. Only the advice differs:
 // neither store gives a name away until a person opens it.
 
-import type { Refusal } from '../refusals/recent-refusals.js';
-
 const restore =
   'stop the site, and run "slipway restore FILE DIR --force" with the last backup from before the loss';
 
@@ -17,6 +15,6 @@ export const emptyStoreAdvice = {
 } as const;
 
 /** Returns true if the refused node has reported that it is enrolled, although the site does not know its key. */
-export function isOfEnrolledNode({ reason }: Pick<Refusal, 'reason'>): boolean {
+export function isOfEnrolledNode({ reason }: { readonly reason: string }): boolean {
   return reason === 'KEY_UNKNOWN';
 }

@@ -195,13 +195,14 @@ function clusterFaults({ cluster, siteProblems }: GetStatusResponse): StyledText
 function problemEntries(mostSevereFirst: readonly SiteProblem[]): Entry[] {
   const entries = new Map<string, Entry>();
   for (const { kind, severity, message, members, advice } of mostSevereFirst) {
-    const specialTitle = severity === 'CRITICAL' ? expiredTitles[kind] : firstStepTitles[kind];
+    const expiredTitle = severity === 'CRITICAL' ? expiredTitles[kind] : undefined;
+    const firstStepTitle = severity === 'WARNING' ? firstStepTitles[kind] : undefined;
     const reporters = members.length > 0 ? ` (reported by ${printable(members.join(', '))})` : '';
     const entry = entries.get(kind + advice) ?? {
       topic: 'SERVICE',
       code: printable(kind),
       isSevere: severity !== 'WARNING',
-      title: specialTitle ?? titles[kind] ?? 'The site has a problem.',
+      title: expiredTitle ?? firstStepTitle ?? titles[kind] ?? 'The site has a problem.',
       details: [],
       advice: printable(advice),
     };
