@@ -193,6 +193,8 @@ export class Publisher {
 
   /** Warns that restored secrets can be old, because another admin may have run the restore. */
   async #restoreWarnings(history: History): Promise<string[]> {
+    // A new site's empty history names no log, as a restored one does.
+    if (history.publications.length === 0) return [];
     if (!this.#isRestored(history) || (await this.#options.secrets.read()).values.length === 0) return [];
     return [
       'the store was restored, so its secrets can have old values, which nodes then receive; first repeat any later "slipway secret set" or "slipway secret delete"',
