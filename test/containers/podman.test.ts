@@ -17,10 +17,6 @@ import { canRunRootless, type RootlessUser, rootlessUser } from './rootless-user
 const patiently = { timeout: 120_000, interval: 1_000 };
 const targets = ['discovery', 'provisioner', 'cli'];
 
-const hostNetwork = `services:
-  discovery: { network_mode: host, ports: !reset [] }
-  provisioner: { network_mode: host, ports: !reset [], extra_hosts: ["discovery:127.0.0.1"] }`;
-
 async function loadImages({ home, run }: RootlessUser): Promise<void> {
   const tagOf = (target: string) => `slipway-test-podman-${target}`;
   for (const target of targets) {
@@ -36,16 +32,11 @@ async function loadImages({ home, run }: RootlessUser): Promise<void> {
 
 test.skipIf(!hasDocker || !canRunRootless)(
   'a node joins a site under rootless Podman, which a restore keeps',
-  async ({ annotate }) => {
+  async () => {
     const user = await rootlessUser();
     const { home, run } = user;
     await loadImages(user);
     cpSync(join(projectRoot(), 'deploy/compose/slipway'), join(home, 'deploy/compose/slipway'));
-    // Podman's own network needs this device, which only root may use on a host without udev.
-    if ((await run('test -w /dev/net/tun || echo denied')) !== '') {
-      await annotate("the containers use the host's network, because users cannot open /dev/net/tun");
-      await run(`mkdir site; echo '${hostNetwork}' >site/docker-compose.override.yml`);
-    }
 
     const output = await run(
       block('deploy', 'podman compose up').replace('provisioner.example.net', 'localhost'),

@@ -33,7 +33,13 @@ export const canRunRootless: boolean =
   process.geteuid?.() === 0 &&
   podman !== '' &&
   /^v?[2-9]/.test(composeVersion) &&
-  ['useradd', 'setpriv', 'newuidmap', 'catatonit', 'slirp4netns'].every(find);
+  ['useradd', 'unshare', 'setpriv', 'newuidmap', 'catatonit', 'slirp4netns'].every(find);
+
+/**
+ * Podman's network needs /dev/net/tun, which udev opens to all users. A host without udev keeps it for root, so the user's
+ * commands get such a device in a mount namespace of their own.
+ */
+const withTunDevice = 'mount -t tmpfs tmpfs /dev/net; mknod -m 666 /dev/net/tun c 10 200; exec "$@"';
 
 export interface RootlessUser {
   readonly home: string;
@@ -61,19 +67,14 @@ export async function rootlessUser(): Promise<RootlessUser> {
     PODMAN_IGNORE_CGROUPSV1_WARNING: '1',
   };
   const asUser = (script: string) => [
-    '--reuid',
-    name,
-    '--regid',
-    name,
-    '--init-groups',
-    'sh',
-    '-ec',
-    `exec </dev/null\n${script}`,
+    ...['--mount', 'sh', '-ec', withTunDevice, 'sh'],
+    ...['setpriv', '--reuid', name, '--regid', name, '--init-groups'],
+    ...['sh', '-ec', `exec </dev/null\n${script}`],
   ];
-  const run = async (script: string) => (await exec('setpriv', asUser(script), { cwd: home, env })).stdout;
+  const run = async (script: string) => (await exec('unshare', asUser(script), { cwd: home, env })).stdout;
   // The first command creates the user namespace, which two commands must not do at once.
   await run('podman info');
-  const service = spawn('setpriv', asUser('exec podman system service --time 0'), {
+  const service = spawn('unshare', asUser('exec podman system service --time 0'), {
     cwd: home,
     env,
     stdio: 'ignore',
