@@ -24,6 +24,7 @@ import { readEntries } from '../store/snapshot/export.js';
 import { entriesSchema, writeSnapshot } from '../store/snapshot/format.js';
 import { SnapshotFile } from '../store/snapshot/read.js';
 import {
+  type BuildOptions,
   buildStores,
   installStores,
   restoreIdIn,
@@ -49,7 +50,7 @@ export type RestoreRequest = Readonly<z.output<typeof requestSchema>>;
 
 const restoreIdKey: SiteKey = 'restore';
 
-export interface RestoreTarget extends OpenOptions {
+export interface RestoreTarget extends BuildOptions {
   /** Undefined for a single provisioner. */
   readonly url: Secret | undefined;
 }
@@ -177,7 +178,7 @@ function sourceOf(restore: PendingRestore, old?: StoreReader): ImportSource {
   };
 }
 
-async function intoDataDir(target: OpenOptions, restore: PendingRestore): Promise<Restored> {
+async function intoDataDir(target: BuildOptions, restore: PendingRestore): Promise<Restored> {
   const { dataDir } = target;
   const isNew = !existsSync(dataDir);
   try {

@@ -66,7 +66,11 @@ export async function openStores(config: StoreConfig, context: StoreContext): Pr
   const progress = loggedProgress(context.clock, context.log);
   const restored =
     pendingRestore &&
-    (await loadPendingRestore(pendingRestore, { ...context, dataDir, site, url: member?.url }, progress));
+    (await loadPendingRestore(
+      pendingRestore,
+      { ...context, dataDir, site, url: member?.url, isOwnStore: true },
+      progress,
+    ));
   if (restored) context.log.warn({ event: 'store_restored', ...restored }, 'loaded the store from a backup');
   return config.member === undefined
     ? openEmbedded(config, context)

@@ -3,7 +3,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { chown, mkdir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { errorCode } from '../../../../shared/errors.js';
 import { replaceFile, syncFolder } from '../../../../shared/files/replace-file.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import { makeLockFile, tryToWrite } from '../local/disk.js';
@@ -69,9 +68,14 @@ export async function withOldStores<T>(
   }
 }
 
+export interface BuildOptions extends OpenOptions {
+  /** True if the provisioner loads its own store. Under a rootless container engine, it is user 0, but cannot chown. */
+  readonly isOwnStore?: boolean;
+}
+
 /** Builds and commits the new stores, which {@link installStores} then moves into place. A failure changes nothing. */
 export async function buildStores(
-  { dataDir, site }: OpenOptions,
+  { dataDir, site, isOwnStore }: BuildOptions,
   source: ImportSource,
   id: string,
 ): Promise<void> {
@@ -81,23 +85,15 @@ export async function buildStores(
     await mkdir(folder);
     await fillStores(folder, site, source);
     await replaceFile(join(folder, restoreMarker), id, { mode: 0o644 });
-    if (process.geteuid?.() === 0) await giveToOwnerOf(dataDir, folder);
+    // Root may restore for a provisioner that runs as the owner of data_dir.
+    const { uid, gid } = await stat(dataDir);
+    if (process.geteuid?.() === 0 && !isOwnStore)
+      for (const name of ['', ...(await readdir(folder, { recursive: true }))])
+        await chown(join(folder, name), uid, gid);
     await rename(folder, join(dataDir, phases.committed));
     await syncFolder(dataDir);
   } finally {
     await rm(folder, { recursive: true, force: true });
-  }
-}
-
-/** Root may restore for a provisioner that runs as the owner of data_dir. */
-async function giveToOwnerOf(dataDir: string, folder: string): Promise<void> {
-  const { uid, gid } = await stat(dataDir);
-  try {
-    for (const name of ['', ...(await readdir(folder, { recursive: true }))])
-      await chown(join(folder, name), uid, gid);
-  } catch (error) {
-    // Under a rootless container engine, the provisioner itself is user 0, and has no capabilities.
-    if (errorCode(error) !== 'EPERM') throw error;
   }
 }
 
