@@ -15,7 +15,7 @@ import { contextReminder } from './context-reminder.js';
 import { formatFullHelp, formatShortHelp } from './help/format.js';
 import { isHelpFlag, parseHelpRequest } from './help/request.js';
 import type { Terminal } from './terminal.js';
-import { explainUnmounted, pathArguments } from './unmounted-paths.js';
+import { explainUnmounted, pathArguments, refuseTemporaryPaths } from './unmounted-paths.js';
 
 /**
  * Runs one command and returns its exit code (see command-error.ts).
@@ -62,7 +62,10 @@ async function parseAndRun(typed: readonly string[], terminal: Terminal, paths: 
   const { args, showsAll } = parseHelpRequest(typed, commandNames);
   const slipway = await slipwayCommand(args, terminal, showsAll ? formatFullHelp : formatShortHelp);
   if (args.some(isHelpFlag)) (await import('./help/examples.js')).addExamples(slipway);
-  slipway.hook('preAction', (_, command) => void paths.push(...pathArguments(command)));
+  slipway.hook('preAction', (_, command) => {
+    paths.push(...pathArguments(command));
+    refuseTemporaryPaths(paths, terminal.env);
+  });
   await slipway.parseAsync([...args], { from: 'user' });
 }
 

@@ -1,10 +1,11 @@
-import { symlinkSync } from 'node:fs';
+import { readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { slipway, testFolder } from '../test/support/fakes/fake-terminal.js';
 import { explainUnmounted } from './unmounted-paths.js';
 
-const outside = '/no-such-directory/file';
+// As in most of the container, even root cannot create this file.
+const outside = '/etc/passwd/file';
 const envOf = (folder: string) => ({ HOME: folder, _SLIPWAY_MOUNTS: `${folder}:${process.cwd()}` });
 
 test.each([
@@ -23,7 +24,9 @@ test.each([
 test('explains the target of a link, and a path that only an error names', () => {
   const folder = testFolder();
   symlinkSync('/no-such-directory', join(folder, 'link'));
-  expect(explainUnmounted([join(folder, 'link/file')], undefined, envOf(folder))).toContain(outside);
+  expect(explainUnmounted([join(folder, 'link/file')], undefined, envOf(folder))).toContain(
+    '/no-such-directory/file',
+  );
   const cause = Object.assign(new Error(), { code: 'ENOENT', path: outside });
   expect(explainUnmounted([], new Error('', { cause }), envOf(folder))).toContain(outside);
 });
@@ -32,4 +35,23 @@ test('does not blame the mounts for a missing file in one of them, or for standa
   const folder = testFolder();
   const paths = [join(folder, 'missing/file'), 'relative/file', '-', '/dev/stdin'];
   expect(explainUnmounted(paths, undefined, envOf(folder))).toBeUndefined();
+});
+
+test('refuses a writable directory that is not mounted, because it ends with the container', async () => {
+  const temporary = testFolder();
+  const env = envOf(testFolder());
+  for (const directory of [temporary, join(temporary, 'new/certs')]) {
+    expect(await slipway(['certs', 'dev', directory], { env })).toMatchObject({
+      code: 2,
+      err: expect.stringContaining(`${directory} is not mounted`),
+    });
+  }
+  expect(readdirSync(temporary)).toEqual([]);
+  expect((await slipway(['certs', 'dev', join(env.HOME, 'certs')], { env })).code).toBe(0);
+});
+
+test('does not take a name for a path', async () => {
+  const { code, err } = await slipway(['why', outside], { env: envOf(testFolder()) });
+  expect(code).toBe(2);
+  expect(err).not.toContain('not mounted');
 });

@@ -1,20 +1,33 @@
-// Explains a failure under deploy/compose/slipway, whose container sees only some of the host's directories.
+// Handles paths under deploy/compose/slipway, whose container sees only some of the host's directories.
+//
+// Most of the container is read-only, so a command fails on any other path, and only needs an explanation. But each engine
+// adds writable directories, such as /dev/shm, whose files end with the container. A path in one of those is refused.
 
-import { readlinkSync, realpathSync } from 'node:fs';
+import { accessSync, constants, existsSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { errorCode, ignoreErrors } from '../shared/errors.js';
 import { isWithin } from '../shared/model/file-rules.js';
 import { printable } from '../shared/telemetry/printable.js';
+import { UsageError } from './command-error.js';
 import type { Terminal } from './terminal.js';
 
-/** Returns the words of a parsed command that may name a file on this host. */
+/** Returns the words of a parsed command that name a file on this host. An option's PATH is on a node. */
 export function pathArguments(command: Command): string[] {
+  const operands = command.registeredArguments.flatMap((argument, index) =>
+    /^(?:FILE|DIR|PATH)$/.test(argument.name()) ? command.processedArgs[index] : [],
+  );
   const values = command.options
     .filter(({ flags }) => /[<[](?:FILE|DIR)\b/.test(flags))
     .flatMap((option): unknown => command.getOptionValue(option.attributeName()));
-  const operands = command.args.filter((word) => word.includes('/'));
-  return [...operands, ...values.filter((value) => typeof value === 'string')];
+  return [...operands, ...values].filter((value) => typeof value === 'string');
+}
+
+/** @throws UsageError if a file at one of the paths would be lost with the container */
+export function refuseTemporaryPaths(named: readonly string[], env: Terminal['env']): void {
+  const path = unmounted(named, env).find(isWritable);
+  if (path !== undefined)
+    throw new UsageError(`cannot use ${path}, because its files would be lost when the command ends`);
 }
 
 /**
@@ -28,18 +41,37 @@ export function explainUnmounted(
   error: unknown,
   env: Terminal['env'],
 ): string | undefined {
-  const mounts = env._SLIPWAY_MOUNTS?.split(':');
-  if (mounts === undefined) return undefined;
-  const unmounted = [...named.filter((path) => path !== '-'), ...failedPaths(error)]
-    .map((path) => resolve(path))
-    .filter((path) => !isWithin(path, '/dev'))
-    .map(followLinks)
-    .find((path) => !mounts.some((mount) => isWithin(path, mount)));
-  if (unmounted === undefined) return undefined;
+  const [path] = unmounted([...named, ...failedPaths(error)], env);
+  if (path === undefined) return undefined;
   return printable(
-    `${unmounted} is not mounted into the container in which the slipway script runs this command. ` +
-      `Run the command from that path's directory, or use a path below one of these: ${mounts.join(', ')}`,
+    `${path} is not mounted into the container in which the slipway script runs this command. ` +
+      `Run the command from that path's directory, or use a path below one of these: ${mountsOf(env)?.join(', ')}`,
   );
+}
+
+function mountsOf(env: Terminal['env']): string[] | undefined {
+  return env._SLIPWAY_MOUNTS?.split(':');
+}
+
+/** Returns the real paths of those that are outside the mounts. Standard streams work anywhere. */
+function unmounted(paths: readonly string[], env: Terminal['env']): string[] {
+  const mounts = mountsOf(env);
+  if (mounts === undefined) return [];
+  return paths
+    .filter((path) => !/^(?:-|\/dev\/(?:null|stdin|stdout|stderr|fd\/[012]))$/.test(path))
+    .map((path) => followLinks(resolve(path)))
+    .filter((path) => !mounts.some((mount) => isWithin(path, mount)));
+}
+
+/** Returns true if the path is a writable directory, or can be created. */
+function isWritable(path: string): boolean {
+  if (!existsSync(path)) return isWritable(dirname(path));
+  try {
+    accessSync(path, constants.W_OK);
+    return statSync(path).isDirectory();
+  } catch {
+    return false;
+  }
 }
 
 function failedPaths(error: unknown): string[] {
