@@ -101,7 +101,7 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
   const runtime = chooseRuntime(directory, options);
   // Fail before the first file is written if the provisioner could not start.
   if (needsEventLogHere(site, runtime, terminal)) loadLmdb();
-  const engine = runtime === 'compose' ? findContainerEngine(terminal.env) : undefined;
+  const engine = runtime === 'compose' ? findContainerEngine(site, terminal) : undefined;
   const isReplaced = isSite(directory);
   const created = await createSite({
     directory,
@@ -124,7 +124,7 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
       ? undefined
       : await saveSiteContext(context, { directory: site, wanted, origin, env: terminal.env });
   try {
-    await installSite(site, runtime, terminal);
+    await installSite(site, runtime, terminal, { engine });
     let isClosed = created.isNew && options.production === true;
     if (isClosed && runtime === 'systemd') isClosed = !(await openNewStore(context, terminal));
     const { preset, isNew } = created;

@@ -20,7 +20,7 @@ import { restoreCommands } from '../../site/kubernetes/advice.js';
 import { siteFile } from '../../site/layout.js';
 import type { NewerCas } from '../../site/restore/newer-cas.js';
 import { type RestoredSite, type RestoreOptions, restoreSite } from '../../site/restore/restore-site.js';
-import { findContainerEngine } from '../../site/runtime/container-engine.js';
+import { type ContainerEngine, findContainerEngine } from '../../site/runtime/container-engine.js';
 import { installSite } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
 import { isPublishing, readSettings } from '../../site/settings.js';
@@ -89,11 +89,12 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
         origin: { kind: 'RESTORE', id: restored.id },
         env: terminal.env,
       });
+      const engine = restored.runtime === 'compose' ? findContainerEngine(site, terminal) : undefined;
       try {
-        await installSite(site, restored.runtime, terminal, restored.readers);
+        await installSite(site, restored.runtime, terminal, { engine, readers: restored.readers });
       } finally {
         // The site is restored even if a unit does not start.
-        terminal.out(nextSteps(site, restored, context, terminal.env));
+        terminal.out(nextSteps(site, restored, context, engine));
       }
     });
 }
@@ -129,11 +130,10 @@ function nextSteps(
   site: string,
   { manifest, runtime, store, kept, newerCas }: RestoredSite,
   context: SavedContext,
-  env: Terminal['env'],
+  engine: ContainerEngine | undefined,
 ): string {
   const { created, leftOut } = manifest;
   const list = (lines: readonly string[]) => lines.map((line) => `  ${printable(line)}\n`).join('');
-  const engine = runtime === 'compose' ? findContainerEngine(env) : undefined;
   const start = {
     manual: (['discovery', 'provisioner'] as const).map(
       (name) => `slipway ${name} --config ${quoteWord(siteFile(site, sitePaths[name]))}`,

@@ -19,7 +19,24 @@ test.each([
   const PATH = testFolder();
   for (const [name, script] of Object.entries(programs))
     writeFileSync(join(PATH, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
-  expect(findContainerEngine({ PATH }, 1000)).toEqual({ program, isRootless });
+  expect(findContainerEngine(testFolder(), { env: { PATH }, err: () => {} }, 1000)).toEqual({
+    program,
+    isRootless,
+  });
+});
+
+test.each([
+  ['0:0', 'exit 1', true],
+  ['0:0', `echo '{"ServerErrors":["cannot connect"]}'`, true],
+  ['1000:1000', 'exit 1', false],
+])('keeps the user %s of a site, and warns, if the engine only does "%s"', (user, script, isRootless) => {
+  const site = testFolder();
+  writeFileSync(join(site, 'docker'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  writeFileSync(join(site, 'docker-compose.yml'), JSON.stringify({ services: { provisioner: { user } } }));
+  const warnings: string[] = [];
+  const terminal = { env: { PATH: site }, err: (text: string) => void warnings.push(text) };
+  expect(findContainerEngine(site, terminal, 1000)).toEqual({ program: 'docker', isRootless });
+  expect(warnings).toHaveLength(1);
 });
 
 test("a rootless engine's containers run as user 0, unless the operator has mapped the users", async () => {

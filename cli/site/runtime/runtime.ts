@@ -8,32 +8,38 @@ import { services } from '../file-table.js';
 import { writeGitignores } from '../gitignore.js';
 import { createSecretsDirectory } from '../publishing.js';
 import { installCompose } from './compose.js';
-import { findContainerEngine } from './container-engine.js';
+import type { ContainerEngine } from './container-engine.js';
 import { hasUnitFailed, installUnits, startUnits } from './systemd.js';
 import { waitForServices } from './wait-for-services.js';
 
 /** `manual` leaves starting the services to the operator. */
 export type Runtime = 'manual' | 'systemd' | 'compose' | 'kubernetes';
 
+export interface InstallOptions {
+  /** Set for a Compose site. */
+  readonly engine: ContainerEngine | undefined;
+  /** The access that the services had in the site's original. */
+  readonly readers?: Readers;
+}
+
 /**
  * Keeps the site's secrets out of git, and lets the services read their files. It then starts the systemd units and
  * waits until they answer, or leaves the site ready for `docker compose up` or Helm.
  *
  * @param site an absolute path
- * @param readers the access that the services had in the site's original
  * @throws CommandError
  */
 export async function installSite(
   site: string,
   runtime: Runtime,
   terminal: Pick<Terminal, 'env' | 'err' | 'now'>,
-  readers: Readers = new Map(),
+  { engine, readers = new Map() }: InstallOptions,
 ): Promise<void> {
   const warn = (message: string) => terminal.err(`warning: ${printable(message)}\n`);
   await createSecretsDirectory(site);
   for (const message of await writeGitignores(site)) warn(message);
   if (runtime === 'systemd') await installUnits();
-  if (runtime === 'compose') await installCompose(site, findContainerEngine(terminal.env).isRootless);
+  if (runtime === 'compose') await installCompose(site, engine?.isRootless === true);
   await grantAccess(site, readers);
   for (const service of services)
     for (const { message } of await findUnreadable(site, service)) warn(message);
