@@ -19,7 +19,7 @@ x-admin: &admin
   depends_on: &certs
     certs:
       condition: service_completed_successfully
-  environment:
+  environment: &admin-environment
     SLIPWAY_PROVISIONER: provisioner:7420
     SLIPWAY_DISCOVERY: discovery:7412
     SLIPWAY_TLS_CA: /trust/authority/certs/ca.pem
@@ -195,12 +195,16 @@ services:
     entrypoint: [sleep, infinity]
     restart: unless-stopped
 
-  # Prints the summary at the end of "up", and is healthy if all nodes were confirmed. It keeps running, because
-  # "up --wait" fails if a container exits.
+  # Prints the summary at the end of "up", and is healthy once all nodes are confirmed. It then keeps running,
+  # because "up --wait" fails if a container exits.
   identities:
     <<: *admin
     depends_on: [provisioner, nodes, dashboard, admin]
-    entrypoint: [sh, -c, "rm -f /tmp/ready; ready && touch /tmp/ready; exec sleep infinity"]
+    entrypoint: [sh, -ec, "rm -f /tmp/ready; ready; touch /tmp/ready; exec sleep infinity"]
+    environment:
+      <<: *admin-environment
+      # Compose then replaces this container together with the nodes.
+      MOCK_NODES: ${MOCK_NODES:-5}
     healthcheck:
       test: [CMD, test, -e, /tmp/ready]
       interval: 2s

@@ -15,7 +15,7 @@ export const examples: Readonly<Record<string, readonly Example[]>> = {
       'Create a site that runs as two containers',
       'slipway init /srv/site --host site.example.net --production --compose',
     ],
-    ['Create a site for a local trial', 'slipway init trial --host 127.0.0.1'],
+    ['Create a site for a local trial', 'slipway init site --host 127.0.0.1'],
   ],
   apply: [
     ['Review the edited profiles, publish them, and update the nodes', 'slipway apply'],

@@ -73,7 +73,7 @@ x-provisioner: &provisioner
   volumes:
     - provisioner-trust:/etc/slipway/trust:ro
     # Mount your own helper here.
-    - ../../examples/helpers:/etc/slipway/helpers:ro
+    - ../../examples/helpers:/etc/slipway/helpers:ro,z
   networks:
     default:
       aliases: [provisioner]
@@ -90,7 +90,7 @@ services:
     working_dir: /trust/authority
     entrypoint: [sh, /make-trust.sh]
     volumes:
-      - ./make-trust.sh:/make-trust.sh:ro
+      - ./make-trust.sh:/make-trust.sh:ro,z
       - authority:/trust/authority
       - discovery-trust:/trust/discovery
       - provisioner-trust:/trust/provisioner

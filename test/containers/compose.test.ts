@@ -11,6 +11,7 @@ const minute = 60_000;
 
 describeWithCompose('docker-compose.yml', (command) => {
   const project = new ComposeProject(command, `slipway-test-${process.pid}`);
+  const admin = (...args: string[]) => project.compose('exec', '-T', 'admin', ...args);
 
   beforeAll(async () => {
     await project.compose('build');
@@ -165,6 +166,18 @@ describeWithCompose('docker-compose.yml', (command) => {
     expect(await runs()).toBe(before);
   });
 
+  test('refuses further nodes that would take the names of the running ones', async () => {
+    for (const flags of [[], ['--nodes=2']]) {
+      const started = project.compose('run', '--rm', '--no-deps', '-T', 'nodes', ...flags);
+      await expect(started).rejects.toMatchObject({ code: 2 });
+    }
+  });
+
+  test('"ready" does not wait for a node that was shut down', async () => {
+    await admin('slipway', 'shutdown', 'node-00005.swarm.local', '--yes');
+    await expect.poll(() => admin('ready')).toContain('4 of 4 nodes are confirmed');
+  });
+
   test.each([15, 1])('a reset to %i nodes leaves exactly those, all well', expectReset);
 
   test('a reset to 1,000 nodes and back leaves exactly those, all well', { tags: 'extended' }, async () => {
@@ -205,7 +218,6 @@ describeWithCompose('docker-compose.yml', (command) => {
 
   async function expectReset(count: number): Promise<void> {
     await project.with({ MOCK_NODES: String(count) }).compose('up', '--detach', '--force-recreate', 'nodes');
-    const admin = (...args: string[]) => project.compose('exec', '-T', 'admin', ...args);
     expect(await admin('ready')).toContain(`${count} of ${count} nodes are confirmed`);
     const { records } = JSON.parse(await admin('slipway', 'fleet', '--json'));
     expect(records).toHaveLength(count);

@@ -3,6 +3,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { describeWithCompose } from './compose.js';
 import { blocksUnder, pageText } from './guide.js';
@@ -33,7 +34,7 @@ describeWithCompose('the manual of the trial site', (command) => {
     const [up = '', fleet = ''] = blocksUnder('README', 'Test with Compose');
     const site = clone.start(up);
     await expect.poll(() => site.output(), patiently).toContain('Next:');
-    const summary = linesOf(site.output())
+    const summary = linesOf(stripVTControlCharacters(site.output()))
       .slice(-4)
       .map((line) => line.replace(/^.*?\| /, ''));
     expect(summary).toEqual([
@@ -87,8 +88,12 @@ describeWithCompose('the manual of the trial site', (command) => {
   test('a reset leaves a site that is well, whatever the recipes did', async () => {
     const [reset = ''] = blocksUnder(guide, 'Reset or remove the site');
     expect(await clone.run(reset)).toContain('10 of 10 nodes are confirmed');
+    // The faulty node would otherwise wait for its backoff.
+    await admin('provision faulty.swarm.local').catch(() => {});
     await expect.poll(() => admin('status').catch(({ stdout }) => stdout), patiently).toContain('is well');
     expect(await admin('fleet --match "node-*" --verbose')).not.toContain('unrequested');
+    // A running node would be refused if the site forgot it.
+    expect(await admin('identity list')).toContain('mine.swarm.local');
   });
 
   test('the inventory joins the running site', async () => {
