@@ -45,8 +45,17 @@ services:
       target: cli
     image: slipway-cli
     working_dir: /trust/authority
-    # "up" waits for this service, so an invalid MOCK_NODES makes it fail.
-    entrypoint: [sh, -c, "node-count >/dev/null && sh /make-trust.sh"]
+    # "up" waits for this service, so it fails if the clone is private or MOCK_NODES is invalid.
+    entrypoint:
+      - sh
+      - -ec
+      - |
+        if [ ! -r /make-trust.sh ]; then
+          echo 'The containers cannot read the clone, whose files are private. Run: chmod -R a+rX deploy examples' >&2
+          exit 2
+        fi
+        node-count >/dev/null
+        sh /make-trust.sh
     environment:
       MOCK_NODES: ${MOCK_NODES:-5}
     volumes:

@@ -124,6 +124,11 @@ describeWithCompose('a site in two containers', (command) => {
     const reader = 'read -r event; printf Password:; sleep 2; read -r line </dev/tty; echo got $line';
     const piped = `timeout --foreground 8 slipway events --earliest --follow | (${reader}; cat >/dev/null)`;
     expect(await type(host, piped, 'Password:', 'secret')).toContain('got secret');
+    await type(host, 'slipway why nobody 2>errors; echo Done:', 'Done:', '');
+    expect(readFileSync(join(root, 'errors'), 'utf8')).toContain('nobody');
+    await expect(run('slipway backup /dev/shm/site.tar.gz --site /srv/site')).rejects.toThrow(
+      'would be lost',
+    );
     await run('slipway identity retire web-1.example.net');
     await expect(run('slipway backup /data/site.tar.gz --site /srv/site')).rejects.toThrow(
       '/data/site.tar.gz is not mounted',

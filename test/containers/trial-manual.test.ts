@@ -30,6 +30,15 @@ describeWithCompose('the manual of the trial site', (command) => {
   const save = (name: string, [program = '']: readonly string[]) =>
     writeFileSync(join(clone.directory, 'trial', name), program);
 
+  test('a clone with private files gets the command that makes them readable', async () => {
+    await clone.run('chmod -R go= deploy examples');
+    await expect(clone.run('docker compose up --build --detach')).rejects.toThrow();
+    const [, remedy = ''] = /Run: (.*)/.exec(await clone.run('docker compose logs certs')) ?? [];
+    expect(remedy).toMatch(/^chmod /);
+    // The next test shows that this was enough.
+    await clone.run(`${remedy}; docker compose down`);
+  });
+
   test("the README's commands list the fleet, and give a program on the host its events", async () => {
     const [up = '', fleet = ''] = blocksUnder('README', 'Test with Compose');
     const site = clone.start(up);
