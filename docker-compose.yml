@@ -212,7 +212,7 @@ services:
     entrypoint: [sh, -ec, "rm -f /tmp/ready; ready; touch /tmp/ready; exec sleep infinity"]
     environment:
       <<: *admin-environment
-      # Compose then replaces this container together with the nodes.
+      # A plain "up" with another number then prints a new summary.
       MOCK_NODES: ${MOCK_NODES:-5}
     healthcheck:
       test: [CMD, test, -e, /tmp/ready]

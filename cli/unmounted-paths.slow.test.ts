@@ -55,3 +55,11 @@ test('does not take a name for a path', async () => {
   expect(code).toBe(2);
   expect(err).not.toContain('not mounted');
 });
+
+test('accepts a mount that is reached through a link, but no temporary directory for contexts', async () => {
+  const link = join(testFolder(), 'link');
+  symlinkSync(testFolder(), link);
+  const argv = ['certs', 'dev', join(link, 'certs')];
+  expect((await slipway(argv, { env: envOf(link) })).code).toBe(0);
+  expect((await slipway(argv, { env: { ...envOf(link), XDG_CONFIG_HOME: testFolder() } })).code).toBe(2);
+});

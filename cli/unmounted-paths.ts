@@ -15,7 +15,7 @@ import type { Terminal } from './terminal.js';
 /** Returns the words of a parsed command that name a file on this host. An option's PATH is on a node. */
 export function pathArguments(command: Command): string[] {
   const operands = command.registeredArguments.flatMap((argument, index) =>
-    /^(?:FILE|DIR|PATH)$/.test(argument.name()) ? command.processedArgs[index] : [],
+    /^(?:FILE|DIR|PATH|OLD|NEW)$/.test(argument.name()) ? command.processedArgs[index] : [],
   );
   const values = command.options
     .filter(({ flags }) => /[<[](?:FILE|DIR)\b/.test(flags))
@@ -23,11 +23,13 @@ export function pathArguments(command: Command): string[] {
   return [...operands, ...values].filter((value) => typeof value === 'string');
 }
 
-/** @throws UsageError if a file at one of the paths would be lost with the container */
+/** @throws UsageError if a file at one of the paths, or a saved context, would be lost with the container */
 export function refuseTemporaryPaths(named: readonly string[], env: Terminal['env']): void {
-  const path = unmounted(named, env).find(isWritable);
+  const path = unmounted([...named, env.XDG_CONFIG_HOME ?? '.'], env).find(isWritable);
   if (path !== undefined)
-    throw new UsageError(`cannot use ${path}, because its files would be lost when the command ends`);
+    throw new UsageError(
+      `cannot use ${path}, because the container has a temporary directory of its own there`,
+    );
 }
 
 /**
@@ -55,7 +57,8 @@ function mountsOf(env: Terminal['env']): string[] | undefined {
 
 /** Returns the real paths of those that are outside the mounts. Standard streams work anywhere. */
 function unmounted(paths: readonly string[], env: Terminal['env']): string[] {
-  const mounts = mountsOf(env);
+  // The engine mounts a directory at the target of a link that leads to it.
+  const mounts = mountsOf(env)?.map(followLinks);
   if (mounts === undefined) return [];
   return paths
     .filter((path) => !/^(?:-|\/dev\/(?:null|stdin|stdout|stderr|fd\/[012]))$/.test(path))

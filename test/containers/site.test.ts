@@ -127,7 +127,7 @@ describeWithCompose('a site in two containers', (command) => {
     await type(host, 'slipway why nobody 2>errors; echo Done:', 'Done:', '');
     expect(readFileSync(join(root, 'errors'), 'utf8')).toContain('nobody');
     await expect(run('slipway backup /dev/shm/site.tar.gz --site /srv/site')).rejects.toThrow(
-      'would be lost',
+      'a temporary directory',
     );
     await run('slipway identity retire web-1.example.net');
     await expect(run('slipway backup /data/site.tar.gz --site /srv/site')).rejects.toThrow(

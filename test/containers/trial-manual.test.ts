@@ -30,14 +30,18 @@ describeWithCompose('the manual of the trial site', (command) => {
   const save = (name: string, [program = '']: readonly string[]) =>
     writeFileSync(join(clone.directory, 'trial', name), program);
 
-  test('a clone with private files gets the command that makes them readable', async () => {
-    await clone.run('chmod -R go= deploy examples');
-    await expect(clone.run('docker compose up --build --detach')).rejects.toThrow();
-    const [, remedy = ''] = /Run: (.*)/.exec(await clone.run('docker compose logs certs')) ?? [];
-    expect(remedy).toMatch(/^chmod /);
-    // The next test shows that this was enough.
-    await clone.run(`${remedy}; docker compose down`);
-  });
+  // The containers' user has the ID 1000, and so can read that developer's private files.
+  test.skipIf(process.getuid?.() === 1000)(
+    'a clone with private files gets the command that makes them readable',
+    async () => {
+      await clone.run('chmod -R go= deploy examples');
+      await expect(clone.run('docker compose up --build --detach')).rejects.toThrow();
+      const [, remedy = ''] = /Run: (.*)/.exec(await clone.run('docker compose logs certs')) ?? [];
+      expect(remedy).toMatch(/^chmod /);
+      // The next test shows that this was enough.
+      await clone.run(`${remedy}; docker compose down`);
+    },
+  );
 
   test("the README's commands list the fleet, and give a program on the host its events", async () => {
     const [up = '', fleet = ''] = blocksUnder('README', 'Test with Compose');
@@ -98,7 +102,7 @@ describeWithCompose('the manual of the trial site', (command) => {
     const [reset = ''] = blocksUnder(guide, 'Reset or remove the site');
     expect(await clone.run(reset)).toContain('10 of 10 nodes are confirmed');
     // The faulty node would otherwise wait for its backoff.
-    await admin('provision faulty.swarm.local').catch(() => {});
+    if ((await admin('fleet --state failed')).includes('faulty')) await admin('provision faulty.swarm.local');
     await expect.poll(() => admin('status').catch(({ stdout }) => stdout), patiently).toContain('is well');
     expect(await admin('fleet --match "node-*" --verbose')).not.toContain('unrequested');
     // A running node would be refused if the site forgot it.

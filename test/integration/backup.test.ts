@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   appendFileSync,
   existsSync,
@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { create, extract } from 'tar';
 import { expect, test, vi } from 'vitest';
+import { builtFile } from '../../cli/demo/launch/programs.js';
 import { assertWithinLimits } from '../../cli/site/backup/limits.js';
 import { readArchive } from '../../cli/site/backup/read-archive.js';
 import { readRotations, rotationSteps, saveRotation } from '../../cli/site/ca/rotation.js';
@@ -323,3 +324,21 @@ test('--force takes a damaged CA file from the backup if the last rotation prece
   expect(await ok('restore', file, site, '--force')).toContain('may not match: certs/ca.pem.');
   expect(readFileSync(bundle, 'utf8')).toBe(before);
 });
+
+test.skipIf(process.geteuid?.() !== 0)(
+  'a restore fails if root cannot give the store to its owner',
+  async () => {
+    const { root, site, file, ok } = await siteToBackUp();
+    const dataDir = join(site, 'data');
+    await ok('backup', file);
+    mkdirSync(dataDir);
+    execFileSync('chown', ['4242', dataDir]);
+    const restore = [builtFile('cli/main.js'), 'restore', file, site, '--force'];
+    const { status, stderr } = spawnSync('setpriv', ['--bounding-set=-chown', process.execPath, ...restore], {
+      env: { PATH: process.env.PATH, HOME: root },
+      encoding: 'utf8',
+    });
+    expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringMatching(/EPERM.*chown/) });
+    expect(readdirSync(dataDir)).not.toContain('restore.id');
+  },
+);

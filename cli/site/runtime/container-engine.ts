@@ -12,7 +12,7 @@ export interface ContainerEngine {
 }
 
 /**
- * Prefers Docker to Podman. If neither answers, the site's compose file shows how the site has run so far.
+ * Prefers Docker to Podman. If the engine is missing or does not answer, the site's compose file shows how the site has run so far.
  *
  * @param site need not exist
  */
