@@ -44,7 +44,9 @@ test('a site from slipway init confirms this machine, which can then be reset an
   expect(await statusOf(site)).toMatchObject({ running: false, mode: 'provisioning' });
 });
 
-test('a failed activation is rolled back and explained, and a fixed helper gets the node confirmed', async () => {
+test('a failed activation is rolled back and explained, and a fixed helper gets the node confirmed', {
+  tags: 'extended',
+}, async () => {
   const site = await Site.start();
   const app = site.newDirectory('app');
   writeFileSync(join(app, 'app.conf'), 'old');
@@ -69,7 +71,7 @@ test('a failed activation is rolled back and explained, and a fixed helper gets 
   expect(readFileSync(join(app, 'app.conf'), 'utf8')).toBe('good');
 });
 
-test('the operator sees why the agent refused a path', async () => {
+test('the operator sees why the agent refused a path', { tags: 'extended' }, async () => {
   const site = await Site.start();
   const outside = join(site.root, 'outside');
   site.reply({ files: [{ path: outside, content: '' }] });
@@ -79,20 +81,24 @@ test('the operator sees why the agent refused a path', async () => {
   expect(existsSync(outside)).toBe(false);
 });
 
-test.runIf(mayMount)('the operator sees that the disk is full, and the node recovers', async () => {
-  const site = await Site.start();
-  const disk = SmallDisk.mount(join(site.root, 'disk'), '256k');
-  await site.operator('pause');
-  const agent = site.agent({ ...named, SLIPWAY_STATE_DIR: join(disk.folder, 'state') });
-  await agent.logged(/reported to discovery/);
-  disk.fill();
-  await site.operator('resume');
-  await site.provisioner.logged(/run finished: FAILED/);
-  expect((await site.operator('why', 'n1')).stdout).toMatch(/no space\s+left/);
-  expect(existsSync(join(site.directory, 'node'))).toBe(false);
-  disk.empty();
-  await site.confirmed();
-});
+test.runIf(mayMount)(
+  'the operator sees that the disk is full, and the node recovers',
+  { tags: 'extended' },
+  async () => {
+    const site = await Site.start();
+    const disk = SmallDisk.mount(join(site.root, 'disk'), '256k');
+    await site.operator('pause');
+    const agent = site.agent({ ...named, SLIPWAY_STATE_DIR: join(disk.folder, 'state') });
+    await agent.logged(/reported to discovery/);
+    disk.fill();
+    await site.operator('resume');
+    await site.provisioner.logged(/run finished: FAILED/);
+    expect((await site.operator('why', 'n1')).stdout).toMatch(/no space\s+left/);
+    expect(existsSync(join(site.directory, 'node'))).toBe(false);
+    disk.empty();
+    await site.confirmed();
+  },
+);
 
 test('the upgrade hook fails visibly, then succeeds, and the agent exits for its supervisor', async () => {
   const site = await Site.start({
