@@ -317,7 +317,7 @@ groups:
       - alert: SlipwayNodeFinding
         expr: >-
           sum by (site, code) (slipway_provisioner_nodes_with_finding{
-          code=~"UPDATE_UNANSWERED|UPDATE_FAILED|AGENT_FELL_BACK|NODE_REFUSED|SERVICE_NOT_STOPPED|REPLACEMENT_PENDING"}) > 0
+          code=~"UPDATE_UNANSWERED|UPDATE_FAILED|AGENT_FELL_BACK|NODE_REFUSED|SERVICE_NOT_STOPPED|SERVICE_UNVERIFIED|REPLACEMENT_PENDING"}) > 0
         for: 15m
         labels:
           severity: warning

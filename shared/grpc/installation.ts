@@ -16,6 +16,7 @@ import {
   maxModifiedPaths,
   maxNamedCertificates,
   maxUnstoppedServices,
+  serviceProblems,
   type UnstoppedService,
 } from '../model/installation.js';
 import { clip } from '../text.js';
@@ -44,11 +45,12 @@ export function toWireInstallation(installation: Installation): wire.Installatio
   };
 }
 
-function boundedServices(services: readonly UnstoppedService[]): UnstoppedService[] {
-  return services.slice(-maxUnstoppedServices).map(({ name, runId, message }) => ({
+function boundedServices(services: readonly wire.UnstoppedService[]): UnstoppedService[] {
+  return services.slice(-maxUnstoppedServices).map(({ name, runId, message, problem }) => ({
     name: clean(name, maxBytes.text),
     runId: clean(runId, maxBytes.digest),
     message: clean(message, maxBytes.text),
+    problem: serviceProblems.find((known) => known === problem),
   }));
 }
 

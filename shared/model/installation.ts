@@ -77,12 +77,22 @@ export interface Installation {
   readonly unstoppedServices?: readonly UnstoppedService[] | undefined;
 }
 
-/** Records keep it whole, so property names are a stored format. */
+/** installation.proto documents the values. */
+export const serviceProblems = ['NOT_STOPPED', 'NOT_RESTORED', 'UNVERIFIED'] as const;
+export type ServiceProblem = (typeof serviceProblems)[number];
+
+/** A service that may not be in the state that its node's files describe. Records keep it whole, so property names are a stored format. */
 export interface UnstoppedService {
+  /** {@link nodeHooksName} for the node's own hooks. */
   readonly name: string;
   readonly runId: string;
   readonly message: string;
+  /** Undefined means NOT_STOPPED. */
+  readonly problem?: ServiceProblem | undefined;
 }
+
+/** Stands for the node's own `hooks` among services. It is not a valid name of a service. */
+export const nodeHooksName = '(node)';
 
 export const maxModifiedPaths = 20;
 export const maxUnstoppedServices = 16;

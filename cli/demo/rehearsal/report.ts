@@ -48,13 +48,14 @@ export function reportLines(
   ].map(printable);
 }
 
-function confirmedLines({ node, record, delivery, managed }: Confirmed): string[] {
+function confirmedLines({ node, record, delivery, managed, hooks }: Confirmed): string[] {
   const items: Item[] = [
     ...delivery.paths.map((path): Item => [path.endsWith('/') ? 'directory' : 'file', path]),
     ...delivery.credentials.flatMap(credentialItems),
     ...Object.entries(managed.services ?? {}).map(
       ([name, { paths }]): Item => ['service', `${name} for ${paths.join(', ')}`],
     ),
+    ...hooks.map((hook): Item => ['hook', hook]),
     ...(managed.discovery ?? []).map((address): Item => ['discovery', address]),
   ];
   if (managed.agent_release !== undefined) items.push(['agent release', managed.agent_release.version]);

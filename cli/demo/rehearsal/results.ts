@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Client } from '../../../client/index.js';
-import { managedSettingsPath } from '../../../services/mock-node/offline/managed.js';
+import { hooksPath, managedSettingsPath } from '../../../services/mock-node/offline/managed.js';
 import { type ManagedSettings, managedSettingsSchema } from '../../../shared/agent/state/managed-settings.js';
 import type { NodeRecord } from '../../../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 import type { Delivery } from '../../../shared/gen/readable/slipway/provisioner/v1/inspection.js';
@@ -18,6 +18,8 @@ export type NodeResult =
       readonly record: NodeRecord;
       readonly delivery: Delivery;
       readonly managed: ManagedSettings;
+      /** The hooks that a real node would run, in order. */
+      readonly hooks: readonly string[];
     }
   | { readonly kind: 'NOT_CONFIRMED'; readonly node: RehearsedNode; readonly record: NodeRecord }
   /** The rehearsal was interrupted, or made no progress. */
@@ -86,13 +88,16 @@ async function resultOf(
   // The delivery is stored a moment after the confirmation.
   const { delivery } = await client.delivery(node.identity);
   if (delivery === undefined) return undefined;
-  const settings = await readFile(managedSettingsPath(join(stack.nodesDirectory, node.identity)), 'utf8');
+  const directory = join(stack.nodesDirectory, node.identity);
+  const settings = await readFile(managedSettingsPath(directory), 'utf8');
+  const hooks = await readFile(hooksPath(directory), 'utf8');
   return {
     kind: 'CONFIRMED',
     node,
     record,
     delivery,
     managed: managedSettingsSchema.parse(JSON.parse(settings)),
+    hooks: hooks.split('\n').filter((line) => line !== ''),
   };
 }
 

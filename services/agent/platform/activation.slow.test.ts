@@ -67,10 +67,14 @@ describe('a rollback', wait, () => {
     ],
     ['activate is not found', { activate: 'no-such-command' }, /code 127\n.*no-such-command/],
     ['activate hangs', { activate: 'trap "" TERM; sleep 60', timeout: 300 }, /^hooks.activate timed out/],
-    ['check hangs', { check: 'sleep 60', timeout: 300 }, /^hooks.check timed out/],
+    [
+      'check hangs',
+      { check: 'grep -q old $APP/existed || sleep 60', timeout: 300 },
+      /^hooks.check timed out/,
+    ],
     [
       'check never passes',
-      { activate: 'echo cause', check: 'echo down; false', timeout: 3_000 },
+      { activate: 'echo cause', check: 'echo down; grep -q old $APP/existed', timeout: 3_000 },
       /^hooks.check .*\ndown\n.*\ncause$/,
     ],
   ])('restores files, modes and directories if %s', async (_name, hooks, message) => {
@@ -159,9 +163,17 @@ describe('a rollback', wait, () => {
     await expect.poll(() => existsSync(join(harness.root, 'trace')), { interval: 5, ...wait }).toBe(true);
     harness.stopping.abort(new Error('stopping'));
     await expect(provisioning).rejects.toThrow('stopping');
-    harness.hooks = { ...harness.hooks, check, timeout: 1_000 };
+    harness.hooks = { ...harness.hooks, check, timeout: 3_000 };
     await harness.boot();
     expect([await harness.rollbackFailed(), trace(harness)]).toEqual([hasFailed, ['rollback']]);
+  });
+
+  test('is reported as failed if its hook succeeds and the check does not pass', async () => {
+    const harness = new LinuxAgentHarness();
+    const { next } = await configured(harness);
+    harness.hooks = { activate: 'false', rollback: 'true', check: 'echo down; false', timeout: 900 };
+    await harness.provision(next);
+    expect(await harness.failure()).toMatch(/^rollback failed: hooks.check .*\ndown\nbefore that/);
   });
 
   test('activates the restored files again if there is no rollback hook and they worked before', async () => {
@@ -242,10 +254,19 @@ describe('after a reboot or a restart during activate', wait, () => {
   ])('activate is not repeated, and a check of %s decides', async (check, provisioning, content) => {
     const harness = new LinuxAgentHarness();
     await interruptActivation(harness, 'kill $$');
-    harness.hooks = { ...harness.hooks, check: `echo check >> "$ROOT/trace"; ${check}`, timeout: 1_000 };
+    harness.hooks = { ...harness.hooks, check: `echo check >> "$ROOT/trace"; ${check}`, timeout: 3_000 };
     expect(await harness.boot()).toBe(provisioning);
-    expect(trace(harness)).toEqual(['activate', 'check']);
+    const [first, ...later] = trace(harness);
+    expect([first, ...new Set(later)]).toEqual(['activate', 'check']);
     expect(harness.read('a')).toBe(content);
+  });
+
+  test('a hook that is still running is awaited, and fails at its time limit', async () => {
+    const harness = new LinuxAgentHarness();
+    await interruptActivation(harness, 'sleep 60');
+    harness.hooks = { ...harness.hooks, check: 'true', timeout: 300 };
+    expect(await harness.boot()).toBe(true);
+    expect(await harness.failure()).toMatch(/^hooks.activate timed out/);
   });
 
   test('a hook that fails while the agent is down still causes a rollback', async () => {

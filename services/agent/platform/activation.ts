@@ -14,15 +14,8 @@ import { promoteUpdate } from '../../../shared/agent/state/update.js';
 import { ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
 import { clip, keepEnds } from '../../../shared/text.js';
-import { Deactivation, type DeactivationOptions } from './deactivation.js';
-import { removeDeliveredCredentials, withInstalled } from './delivered-credentials.js';
-import {
-  describeFailure,
-  type Failure,
-  failureOf,
-  maxMessageBytes,
-  maxSummaryBytes,
-} from './failure-text.js';
+import { withInstalled } from './delivered-credentials.js';
+import { type Failure, failureOf, maxMessageBytes, maxSummaryBytes } from './failure-text.js';
 import {
   backupDirectory,
   discardDisplaced,
@@ -33,28 +26,26 @@ import {
   restoreFiles,
   type WarnAbout,
 } from './file-transaction.js';
+import { retireFormerNode } from './former-node.js';
 import { HookRunner, type HookRunnerOptions } from './hook-runner.js';
-import type { Hooks } from './hooks.js';
 import { awaitingActivation, nextStepOf } from './interrupted.js';
-import { type Journal, readJournal, type Transaction, writeJournal } from './journal.js';
+import { type Journal, type JournalAccess, readJournal, type Transaction, writeJournal } from './journal.js';
 import { readMachineId } from './machine-id.js';
 import { type Management, withServicePaths } from './management.js';
+import { recordedRun } from './older-progress.js';
 import { pruneOriginals, restorableOriginals, saveOriginals } from './originals.js';
 import { overridesAfterRollback, remainingOverrides, unknownOverrides } from './overrides.js';
 import { lstatIfExists } from './paths.js';
-import { removeHookLogs } from './private-output.js';
-import { ProgressFile } from './progress-file.js';
-import { awaitReconnect, type ReconnectOptions } from './reconnect.js';
-import type { Service } from './service.js';
-import { namesOf, type ServiceSet } from './service-set.js';
+import { ProgressFile, removeProgressFiles } from './progress-file.js';
+import { awaitReconnect } from './reconnect.js';
+import type { OwnServices } from './service.js';
+import { ServiceRun } from './service-run.js';
 import { Targets } from './targets.js';
-import { planUndo, undoWhileCutOff } from './undo.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
-export interface ActivationOptions extends HookRunnerOptions, ReconnectOptions {
+export interface ActivationOptions extends HookRunnerOptions {
   readonly directories: Directories;
-  readonly hooks: Hooks;
-  readonly services: ServiceSet;
+  readonly services: OwnServices;
   /** Undefined unless the node is managed. */
   readonly management?: Management | undefined;
 }
@@ -68,7 +59,7 @@ export class Activation {
   readonly #stateDir: string;
   readonly #progress: ProgressFile;
   readonly #runner: HookRunner;
-  readonly #deactivation: Deactivation;
+  readonly #serviceRun: ServiceRun;
   #journal: Journal;
 
   /** @throws StartError if the journal is damaged */
@@ -77,10 +68,10 @@ export class Activation {
     this.#store = store;
     this.#stateDir = options.directories.state_dir;
     this.#progress = new ProgressFile(this.#stateDir);
-    this.#runner = new HookRunner(options, this.#variablesOf);
     const journal = readJournal(this.#stateDir);
     this.#journal = options.management ? journal : { ...journal, ...unmanaged };
-    this.#deactivation = new Deactivation(this.#hookContext);
+    this.#runner = new HookRunner(options, this.#access);
+    this.#serviceRun = new ServiceRun(options, this.#access, this.#runner);
   }
 
   /**
@@ -90,38 +81,30 @@ export class Activation {
    * @throws the signal's reason if the agent is stopping; file system errors from the state directory
    */
   async run(): Promise<void> {
-    const { transaction, restoring } = this.#journal;
-    if (restoring !== undefined)
-      await this.#finishRestoring(restoring, await this.#checkRestoredWorkload(restoring));
+    this.#journal = { ...this.#journal, hook_run: this.#journal.hook_run ?? this.#serviceRun.olderRun() };
+    await this.#finishRollback();
+    const { transaction } = this.#journal;
     if (transaction !== undefined) {
       const step = nextStepOf(transaction, this.#store.state, this.#stateDir);
       if (step === 'COMMIT') this.#commit(transaction);
       else if (step === 'ROLL_BACK') await this.#rollBack(transaction);
     }
     this.#adoptOlderOverrides();
-    if (this.#journal.renamed) await this.#retireFormerNode();
-    await this.#deactivation.stopListed();
-    if (this.#next !== undefined) await this.#activate(this.#next);
-    await undoWhileCutOff({
+    await retireFormerNode(this.#access, {
       ...this.#options,
-      ...this.#hookContext,
-      recordRollbackFailure: (runId, failure) => this.#recordRollbackFailure(runId, failure),
+      directories: this.#directories,
+      runner: this.#runner,
     });
-    rmSync(this.#progress.path, { force: true });
-    this.#clearServiceProgress();
+    if (this.#next !== undefined) await this.#activate(this.#next);
+    removeProgressFiles(this.#stateDir);
     rmSync(backupDirectory(this.#stateDir), { recursive: true, force: true });
     pruneOriginals(this.#journal, this.#stateDir);
   }
 
-  get #hookContext(): DeactivationOptions {
-    return {
-      journal: () => this.#journal,
-      record: (changes) => this.#save(this.#journal.transaction, changes),
-      services: this.#options.services,
-      runner: this.#runner,
-      signal: this.#options.signal,
-    };
-  }
+  readonly #access: JournalAccess = {
+    read: () => this.#journal,
+    record: (changes) => this.#save(this.#journal.transaction, changes),
+  };
 
   get #next(): CommittedConfiguration | PendingUpdate | undefined {
     return awaitingActivation(this.#store.state);
@@ -137,15 +120,6 @@ export class Activation {
     return this.#journal.run_kind === 'renewal' ? undefined : this.#options.management;
   }
 
-  get #services(): Service[] {
-    return this.#options.services.all(this.#journal);
-  }
-
-  readonly #variablesOf = (runId: string): NodeJS.ProcessEnv => ({
-    SLIPWAY_RUN_ID: runId,
-    SLIPWAY_RUN_KIND: this.#journal.run_kind ?? 'provision',
-  });
-
   /** Only the manifest shows which attributes an older agent has set, and reprovisioning replaces the manifest. */
   #adoptOlderOverrides(): void {
     const { configuration } = this.#store.state;
@@ -156,35 +130,8 @@ export class Activation {
     if (configuration.status === 'WITHDRAWN') ignoreErrors(() => this.#save(this.#journal.transaction));
   }
 
-  /** A service keeps a key in memory after its file is removed, so a hook must stop or restart it. */
-  async #retireFormerNode(): Promise<void> {
-    const { hooks, log } = this.#options;
-    const paths = removeDeliveredCredentials(this.#journal, this.#directories);
-    removeHookLogs(this.#stateDir);
-    const wasServing = this.#journal.has_activated;
-    const affected = this.#services.filter((service) => paths.some((path) => service.owns(path)));
-    // A restored file belongs to the machine again.
-    const restored = paths.filter((path) => lstatIfExists(path) !== undefined);
-    const { originals, overrides, replaced, secret_paths: secretPaths } = this.#journal;
-    // The journal is written first, so that each hook runs at most once, even if it reboots the machine.
-    this.#journal = {
-      ...this.#journal,
-      originals: originals?.filter(({ path }) => !restored.includes(path)),
-      replaced: replaced?.filter((path) => !restored.includes(path)),
-      secret_paths: secretPaths?.filter((path) => !restored.includes(path)),
-      overrides: overrides && remainingOverrides(overrides, restored),
-      renamed: undefined,
-      has_activated: false,
-      services_to_deactivate: namesOf([...this.#named(this.#journal.services_to_deactivate), ...affected]),
-    };
-    this.#save(undefined);
-    if (!wasServing && paths.length === 0) return;
-    log.warn({ event: 'credentials_removed', paths }, "removed the credentials of this disk's former node");
-    if (paths.length > 0 || hooks.has('deactivate')) await this.#runner.deactivate(hooks);
-  }
-
   async #activate(configuration: CommittedConfiguration | PendingUpdate): Promise<void> {
-    const { services, management, clock, log } = this.#options;
+    const { management, clock, log } = this.#options;
     const { runId } = configuration;
     const update = 'kind' in configuration ? configuration : undefined;
     const kind = update?.kind;
@@ -192,7 +139,6 @@ export class Activation {
       ...this.#journal,
       run_kind: kind,
       reconnect_timeout_ms: update?.reconnectTimeoutMs,
-      stopped_services: this.#journal.transaction === undefined ? undefined : this.#journal.stopped_services,
       secret_paths: this.#secretPaths(this.#journal.secret_paths),
       new_secret_paths: configuration.secretPaths && [...configuration.secretPaths],
       new_managed: kind === 'renewal' ? this.#journal.managed : management && configuration.managed,
@@ -202,15 +148,11 @@ export class Activation {
       { event: isInstalled ? 'activation_resumed' : 'activation_started', run_id: runId },
       isInstalled ? 'resuming activation' : 'activating the configuration',
     );
-    const node = { hooks: this.#options.hooks, progress: this.#progress };
     const { new_managed: managed, transaction: resumed } = this.#journal;
-    const changed = () =>
-      services.next(this.#journal).filter(({ name }) => this.#journal.transaction?.services?.includes(name));
     const failure =
       failureOf(resumed ? undefined : await this.#managedSteps?.prepare(managed), 'AGENT_UPGRADE_FAILED') ??
       failureOf(isInstalled ? undefined : this.#install(configuration)) ??
-      failureOf(await this.#runner.activate(node, changed(), runId)) ??
-      failureOf(await this.#deactivation.stopDropped()) ??
+      failureOf(await this.#serviceRun.activate()) ??
       failureOf(await awaitReconnect(update?.reconnectTimeoutMs, managed, this.#options), 'CUT_OFF') ??
       failureOf(await this.#managedSteps?.verify(managed));
     const { transaction } = this.#journal;
@@ -224,6 +166,7 @@ export class Activation {
       log.info({ event: 'activation_succeeded', run_id: runId }, 'activation succeeded');
     } else {
       const failed = { ...transaction, failure: failure.message, failure_cause: failure.cause };
+      this.#serviceRun.killHooks();
       this.#progress.remove();
       try {
         this.#save(failed);
@@ -245,7 +188,6 @@ export class Activation {
       const declared = (isRenewal ? current : configuration)?.directories;
       const targets = new Targets(policy, this.#journal, declared ?? [], configuration.resetAttributes);
       const restorable = isRenewal ? [] : restorableOriginals(this.#journal, this.#stateDir, targets);
-      this.#clearServiceProgress();
       this.#progress.begin();
       let transaction =
         this.#journal.transaction ??
@@ -256,7 +198,7 @@ export class Activation {
           targets,
           warnAbout: this.#warnAbout,
         });
-        const changed = this.#options.services.changed(this.#journal, transaction);
+        const { run, services } = this.#serviceRun.describe(transaction);
         const originals =
           configuration.keepOriginals &&
           saveOriginals(transaction, this.#journal, {
@@ -264,12 +206,10 @@ export class Activation {
             targets,
             warn: this.#warnOfNoOriginal,
           });
-        transaction = this.#save({
-          ...transaction,
-          phase: 'INSTALLING',
-          originals,
-          services: namesOf(changed),
-        });
+        transaction = this.#save(
+          { ...transaction, phase: 'INSTALLING', originals, services },
+          recordedRun(run),
+        );
       }
       installFiles(transaction);
       this.#save({ ...transaction, phase: 'ACTIVATED' });
@@ -284,14 +224,6 @@ export class Activation {
     const { status, secretPaths } = this.#store.state.configuration ?? {};
     const paths = [...lists, status === 'COMMITTED' ? [] : secretPaths].flatMap((list) => list ?? []);
     return paths.length === 0 ? undefined : [...new Set(paths)];
-  }
-
-  #named(names: readonly string[] | undefined): Service[] {
-    return this.#options.services.named(this.#journal, names);
-  }
-
-  #clearServiceProgress(): void {
-    for (const { progress } of this.#services) rmSync(progress.path, { force: true });
   }
 
   readonly #warnAbout: WarnAbout = (path) => (problem) =>
@@ -326,12 +258,11 @@ export class Activation {
     const untouched = this.#journal.secret_paths?.filter(
       (path) => !transaction.changes.some((each) => each.path === path) && lstatIfExists(path),
     );
-    const defined = this.#options.services.next(this.#journal).map(({ name }) => name);
     this.#managedSteps?.commit(this.#journal.new_managed);
     const journal = {
       ...this.#journal,
       managed: this.#journal.new_managed,
-      unstopped_services: this.#journal.unstopped_services?.filter(({ name }) => !defined.includes(name)),
+      ...recordedRun(undefined),
       secret_paths: this.#secretPaths(untouched),
       originals,
       overrides: transaction.overrides && remainingOverrides(transaction.overrides, restored),
@@ -348,11 +279,8 @@ export class Activation {
 
   async #rollBack(transaction: Transaction): Promise<void> {
     const { log } = this.#options;
-    const {
-      run_id: runId,
-      phase,
-      failure = 'activation failed, and the cause could not be recorded',
-    } = transaction;
+    this.#serviceRun.killHooks();
+    const { run_id: runId, failure = 'activation failed, and the cause could not be recorded' } = transaction;
     const unrestored = restoreFiles(transaction, this.#stateDir, this.#warnAbout);
     pruneOriginals(this.#journal, this.#stateDir);
     // These keep Slipway's content, which a later activation must not take for an original.
@@ -380,19 +308,7 @@ export class Activation {
       const described = { message: note + failure, cause: transaction.failure_cause };
       await this.#recordFailure(configuration, described, problems.length > 0);
     }
-    if (phase === 'ACTIVATED') {
-      const started = this.#named(transaction.services).filter(({ progress }) => progress.exists);
-      const suspects = started.filter((service) => this.#mayNeedUndo(service));
-      const due = this.#options.services.toRestore(this.#journal, started, transaction);
-      this.#journal = {
-        ...this.#journal,
-        restoring: runId,
-        services_to_restore: namesOf(due),
-        unstopped_services: this.#journal.unstopped_services?.filter((each) => each.run_id !== runId),
-        undo_steps: suspects.length === 0 ? undefined : planUndo(suspects, transaction, this.#journal),
-      };
-    }
-    this.#save(undefined);
+    this.#save(undefined, this.#serviceRun.startOfRollback(transaction));
     // A backup can be a hard link to the restored file, so the hook must not find it still there.
     const backups = keepNeededBackups(this.#stateDir, runId, unrestored);
     if (problems.length > 0) {
@@ -402,63 +318,11 @@ export class Activation {
         'some files could not be restored',
       );
     }
-    // The transaction is already cleared, so the hook runs at most once, even if it reboots the machine.
-    if (phase === 'ACTIVATED') await this.#finishRestoring(runId, await this.#restoreWorkload(runId));
+    await this.#finishRollback();
   }
 
-  /**
-   * Runs the rollback hook of a service, or of the node. Without one, a configuration that worked before is activated again.
-   *
-   * @returns a description of the failure, or undefined
-   */
-  async #restoreWorkload(runId: string, service?: Service): Promise<string | undefined> {
-    const { hooks } = service ?? this.#options;
-    // A dropped service's rollback hook may be the one that stopped it.
-    if (service !== undefined && this.#journal.stopped_services?.includes(service.name))
-      return await this.#runner.restore(hooks, 'activate', runId);
-    const hook = hooks.has('rollback') || !this.#hasWorkedBefore(service) ? 'rollback' : 'activate';
-    return await this.#runner.restore(hooks, hook, runId);
-  }
-
-  /** A service counts if an earlier configuration had a file for it. */
-  #hasWorkedBefore(service: Service | undefined): boolean {
-    const { has_activated: hasActivated, created, replaced = [] } = this.#journal;
-    return (
-      hasActivated && (service === undefined || [...created, ...replaced].some((path) => service.owns(path)))
-    );
-  }
-
-  /** Returns true for a new service that has a hook left to try after the rollback. */
-  #mayNeedUndo(service: Service): boolean {
-    if (this.#journal.reconnect_timeout_ms === undefined) return false;
-    if (service.hooks.has('rollback') && !service.hooks.has('deactivate')) return false;
-    return (
-      !this.#options.services.isInstalled(this.#journal, service.name) || !this.#hasWorkedBefore(service)
-    );
-  }
-
-  /** The result of an interrupted rollback hook is unknown, so the check decides, if it has passed before. */
-  async #checkRestoredWorkload(runId: string): Promise<string | undefined> {
-    const { restoring_service: name } = this.#journal;
-    const service = this.#services.find((each) => each.name === name);
-    if (!this.#hasWorkedBefore(service)) return undefined;
-    const { hooks } = service ?? this.#options;
-    const result = await hooks.check(this.#variablesOf(runId), this.#options.signal);
-    return result.failure && describeFailure(hooks, 'check', result);
-  }
-
-  /** Records the result of one rollback hook, and continues with the next service even if it has failed. */
-  async #finishRestoring(runId: string, failure: string | undefined): Promise<void> {
-    if (failure !== undefined) await this.#recordRollbackFailure(runId, failure);
-    const [next, ...later] = this.#named(this.#journal.services_to_restore);
-    this.#journal = {
-      ...this.#journal,
-      restoring: next && runId,
-      restoring_service: next?.name,
-      services_to_restore: namesOf(later),
-    };
-    this.#save(undefined);
-    if (next !== undefined) await this.#finishRestoring(runId, await this.#restoreWorkload(runId, next));
+  async #finishRollback(): Promise<void> {
+    await this.#serviceRun.rollBack((runId, failure) => this.#recordRollbackFailure(runId, failure));
   }
 
   async #recordRollbackFailure(runId: string, failure: string): Promise<void> {
@@ -468,7 +332,8 @@ export class Activation {
     );
     await this.#store.save((state) => {
       const recorded = state.activationFailure;
-      if (recorded?.runId !== runId) return state;
+      // A crash can repeat the end of a rollback.
+      if (recorded?.runId !== runId || recorded.message.startsWith(rollbackFailedPrefix)) return state;
       const message = [rollbackFailedPrefix + failure, `before that: ${recorded.message}`]
         .map((each) => keepEnds(each, maxMessageBytes / 2 - 2))
         .join('\n');

@@ -200,27 +200,19 @@ function prepareFile(
 }
 
 /**
- * Returns true if the transaction creates or removes a selected file, or changes its content, mode or owner.
+ * Returns true if a change creates or removes its file, or changes its content, mode or owner.
  * Call it after {@link prepareFiles} and before {@link installFiles}.
+ *
+ * @param index the change's position in the transaction
  */
-export function changesAny(
-  { changes, displaced }: Transaction,
-  isSelected: (path: string) => boolean,
-): boolean {
-  const differs = (path: string, index: number) => {
-    try {
-      return !withPinnedParent(path, (target) => isSameFile(temporaryPath(target, index), target));
-    } catch {
-      // An agent that is not root may be unable to read a file that it can replace.
-      return true;
-    }
-  };
-  return (
-    displaced.some(isSelected) ||
-    changes.some(
-      ({ path, action }, index) => isSelected(path) && (action !== 'REPLACE' || differs(path, index)),
-    )
-  );
+export function changesFile({ path, action }: Transaction['changes'][number], index: number): boolean {
+  if (action !== 'REPLACE') return true;
+  try {
+    return !withPinnedParent(path, (target) => isSameFile(temporaryPath(target, index), target));
+  } catch {
+    // An agent that is not root may be unable to read a file that it can replace.
+    return true;
+  }
 }
 
 /** Renames the prepared files over their targets and removes the obsolete ones. */
@@ -390,6 +382,11 @@ function backupPath(stateDir: string, index: number): string {
 /** The file is created in the target's directory so that a new file gets that directory's SELinux label and ACLs. */
 function temporaryPath(target: string, index: number): string {
   return join(dirname(target), `.slipway-${index}.tmp`);
+}
+
+/** Returns true for the name of a file that {@link prepareFiles} has written beside its target. */
+export function isTemporaryName(name: string): boolean {
+  return /^\.slipway-\d+\.tmp$/.test(name);
 }
 
 function syncParents({ changes, directories, adjusted }: Transaction): void {

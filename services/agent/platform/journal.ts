@@ -3,11 +3,14 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
+import { serviceHooks } from '../../../shared/agent/services/change.js';
+import { outcomes } from '../../../shared/agent/services/step.js';
 import { type ManagedServices, storedSettingsSchema } from '../../../shared/agent/state/managed-settings.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { replaceFileSync } from '../../../shared/files/replace-file.js';
 import { activationCauseSchema } from '../../../shared/model/activation-failure.js';
 import { attributeNames } from '../../../shared/model/attribute-resets.js';
+import { serviceProblems } from '../../../shared/model/installation.js';
 import { StartError } from '../../../shared/process/start-error.js';
 
 /** A file as it was before Slipway first replaced it. */
@@ -66,8 +69,50 @@ const transactionSchema = z.object({
   adjusted: z.array(z.object({ path: z.string(), mode: z.int(), uid: z.int(), gid: z.int() })).default([]),
   /** Slipway's own files that become directories, and the reverse. They are renamed until the transaction ends. */
   displaced: z.array(z.string()).default([]),
-  /** The services that have a changed file. Known from INSTALLING on. */
+  /** The services to activate, for agents of 0.6.0 or older. Known from INSTALLING on. */
   services: z.array(z.string()).optional(),
+});
+
+const stepsSchema = z.array(
+  z.object({
+    service: z.string(),
+    hook: z.enum([...serviceHooks, 'probe']),
+    result: z.object({ outcome: z.enum(outcomes), message: z.string().optional() }).optional(),
+  }),
+);
+
+/** The input of the plan for the services, and the steps that have started. */
+const hookRunSchema = z.object({
+  run_id: z.string(),
+  /** Identifies the start of the machine in which the files were installed. */
+  machine_start: z.string(),
+  /** The files below the services' paths. */
+  files: z.array(
+    z.object({
+      path: z.string(),
+      wasDelivered: z.boolean(),
+      isDelivered: z.boolean(),
+      isChanged: z.boolean(),
+    }),
+  ),
+  vacant_paths: z.array(z.string()),
+  steps: stepsSchema,
+  /** Set once the files are restored. */
+  rollback: z.object({ has_rebooted: z.boolean(), steps: stepsSchema }).optional(),
+});
+
+/** The form in which agents of 0.6.0 or older record the progress of the hooks. See older-progress.ts. */
+const olderProgressSchema = z.object({
+  /** The services that the latest activation drops, and whose hook it has started. */
+  stopped_services: z.array(z.string()).optional(),
+  /** The run whose rollback hook is due or running. */
+  restoring: z.string().optional(),
+  /** The service whose rollback hook is running. If unset, `restoring` refers to hooks.rollback. */
+  restoring_service: z.string().optional(),
+  /** The services whose rollback hook has not been started yet. */
+  services_to_restore: z.array(z.string()).optional(),
+  /** The hooks that are left to try while the node is cut off after the rollback. */
+  undo_steps: z.array(z.looseObject({ service: z.string(), run_id: z.string() })).optional(),
 });
 
 const journalSchema = z.object({
@@ -100,30 +145,9 @@ const journalSchema = z.object({
   run_kind: z.enum(['update', 'renewal']).optional(),
   /** Set if the last activation needs a new connection to the site. */
   reconnect_timeout_ms: z.number().optional(),
-  /** The run whose rollback hook is due or running. */
-  restoring: z.string().optional(),
-  /** The service whose rollback hook is running. If unset, `restoring` refers to hooks.rollback. */
-  restoring_service: z.string().optional(),
-  /** The services whose rollback hook has not been started yet. */
-  services_to_restore: z.array(z.string()).optional(),
-  /** The hooks to try while the node is still cut off after the rollback. None of them has been started yet. */
-  undo_steps: z
-    .array(
-      z.object({
-        service: z.string(),
-        hook: z.enum(['activate', 'deactivate']),
-        run_id: z.string(),
-        /** True if the step also runs when the node is connected. */
-        is_required: z.boolean().optional(),
-        /** True if an earlier step stops the service, which the machine may need. */
-        is_stopped: z.boolean().optional(),
-        /** True if the service has been stopped again, because its restart cut the node off. */
-        follows_second_stop: z.boolean().optional(),
-        /** True if the update only added files, so that the service may not exist without it. */
-        may_be_new: z.boolean().optional(),
-      }),
-    )
-    .optional(),
+  /** The progress of the hooks, from INSTALLING until the commit or the end of the rollback. */
+  hook_run: hookRunSchema.optional(),
+  ...olderProgressSchema.shape,
   /** The services that have lost a former node's credential, and whose hook has not been started yet. */
   services_to_deactivate: z.array(z.string()).optional(),
   /** The installed settings of a managed agent. They also apply while the node is in provisioning mode. */
@@ -134,19 +158,33 @@ const journalSchema = z.object({
   new_managed: storedSettingsSchema.optional(),
   /** The definitions of the site's former services that an agent of 0.4.0 has left in `services_to_deactivate`. */
   dropped_services: z.custom<ManagedServices>().optional(),
-  /** The services that the latest activation drops, and whose hook it has started. */
-  stopped_services: z.array(z.string()).optional(),
-  /** The dropped services whose hook failed, oldest first, with the run that dropped each. */
+  /** The services with an unresolved problem, oldest first. */
   unstopped_services: z
-    .array(z.object({ name: z.string(), run_id: z.string(), message: z.string() }))
+    .array(
+      z.object({
+        name: z.string(),
+        run_id: z.string(),
+        message: z.string(),
+        problem: z.enum(serviceProblems).optional().catch(undefined),
+      }),
+    )
     .optional(),
   transaction: transactionSchema.optional(),
 });
 
 export type Original = z.output<typeof originalSchema>;
 export type Override = z.output<typeof overrideSchema>;
+export type HookRun = z.output<typeof hookRunSchema>;
+export type OlderProgress = z.output<typeof olderProgressSchema>;
 export type Transaction = z.output<typeof transactionSchema>;
 export type Journal = Omit<z.output<typeof journalSchema>, 'format'>;
+
+/** The journal of an activation in progress. */
+export interface JournalAccess {
+  read(): Journal;
+  /** Changes the journal durably. @throws file system errors */
+  record(changes: Partial<Journal>): void;
+}
 
 function journalPath(stateDir: string): string {
   return join(stateDir, 'activation.json');

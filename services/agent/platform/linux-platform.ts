@@ -57,7 +57,6 @@ import { withholdOutput } from './private-output.js';
 import type { SiteProbe } from './reconnect.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
 import type { ServiceSettings } from './service.js';
-import { ServiceSet } from './service-set.js';
 import { readSshHostKey } from './ssh-host-key.js';
 import { Targets } from './targets.js';
 import { allowedDirectories, type Directories, resolvableDirectories, WritePolicy } from './write-policy.js';
@@ -227,7 +226,7 @@ export class LinuxPlatform implements Platform {
     try {
       const { unstopped_services: services = [] } = readJournal(this.#options.config.state_dir);
       if (services.length === 0) return undefined;
-      return services.map(({ name, run_id: runId, message }) => ({ name, runId, message }));
+      return services.map(({ run_id: runId, ...service }) => ({ ...service, runId }));
     } catch {
       // The next activation reports the damaged journal.
       return undefined;
@@ -281,8 +280,8 @@ export class LinuxPlatform implements Platform {
     }
     const options = {
       directories: config,
-      hooks: this.#hooks,
-      services: new ServiceSet(config.services, this.#hookOptions),
+      hookOptions: this.#hookOptions,
+      services: config,
       management,
       probe: this.#options.probe,
       isShuttingDown: this.#options.isShuttingDown ?? isShuttingDown,

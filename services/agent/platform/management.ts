@@ -8,7 +8,6 @@ import {
   servicePaths,
 } from '../../../shared/agent/state/managed-settings.js';
 import { parseConfig } from '../../../shared/config/config-file.js';
-import type { ServiceSettings } from './service.js';
 import { type Directories, resolvableDirectories } from './write-policy.js';
 
 /** The steps that a managed node adds to each activation except a renewal. Each result is a description of the failure, or undefined. */
@@ -25,17 +24,6 @@ export interface Management {
   driftedPaths(installed: ManagedSettings | undefined): string[];
   /** Returns the failure once, if this agent runs in place of the one that the node was upgraded to. */
   takeFallback(): string | undefined;
-}
-
-type Services = Readonly<Record<string, ServiceSettings>>;
-
-/** A service from the site replaces the node's own service of that name. The site's services come last. */
-export function mergeServices(own: Services, managed: ManagedSettings | undefined): Services {
-  const sent = managed?.services ?? {};
-  return {
-    ...Object.fromEntries(Object.entries(own).filter(([name]) => !Object.hasOwn(sent, name))),
-    ...sent,
-  };
 }
 
 /** Adds the paths of the site's services to the directories that the agent may write. */

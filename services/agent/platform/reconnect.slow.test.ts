@@ -122,22 +122,16 @@ test.each<[string, Services, Services, string[]]>([
   expect(node.takeHooks()).toEqual([]);
 });
 
-test.each([
-  [block, ['fw.deactivate']],
-  ['true', []],
-])(
-  "after another hook's failure, deactivates a new service only if the node is cut off: %s",
-  async (activate, undone) => {
-    const node = await new Machine().enrol();
-    await node.update({
-      fw: { activate, deactivate: unblock },
-      web: { activate: 'false', rollback: 'true' },
-    });
-    expect(await node.failure()).toContain('services.web.activate exited');
-    expect(node.takeHooks()).toEqual(['fw.activate', 'web.activate', 'web.rollback', ...undone]);
-    expect(node.isBlocked).toBe(false);
-  },
-);
+test.each([block, 'true'])("deactivates a new service after another hook's failure: %s", async (activate) => {
+  const node = await new Machine().enrol();
+  await node.update({
+    fw: { activate, deactivate: unblock },
+    web: { activate: 'false', rollback: 'true' },
+  });
+  expect(await node.failure()).toContain('services.web.activate exited');
+  expect(node.takeHooks()).toEqual(['fw.activate', 'web.activate', 'fw.deactivate', 'web.rollback']);
+  expect(node.isBlocked).toBe(false);
+});
 
 test.each(['false', 'true'])(
   'deactivates a new service whose rollback hook does not help: %s',
@@ -168,7 +162,7 @@ test.each<[string, Services, string[]]>([
   [
     'another new service blocks',
     { fw: { activate: block, deactivate: unblock }, vpn },
-    ['vpn.activate', 'fw.deactivate'],
+    ['fw.deactivate', 'vpn.activate'],
   ],
   [
     'only stopping it helps',
@@ -190,8 +184,8 @@ test.each<[string, Services, string[]]>([
 
 test.each([
   ['replaced', unblock, ['activate', 'deactivate', 'activate']],
-  ['added', unblock, ['deactivate', 'activate']],
-  ['added', 'true', ['deactivate', 'activate']],
+  ['added', unblock, ['activate', 'deactivate', 'activate']],
+  ['added', 'true', ['activate', 'deactivate', 'activate']],
 ])(
   "an outage leaves the machine's service running if its file was %s (%s)",
   async (how, deactivate, hooks) => {
@@ -205,13 +199,14 @@ test.each([
 );
 
 test.each([block, `test -e $APP/fw/conf && ${block}`])(
-  "undoes new firewalls in the machine's own directories: %s",
+  "undoes and reports new firewalls in the machine's own directories: %s",
   async (activate) => {
     const node = await new Machine().enrol();
     for (const name of ['fw', 'web']) node.write(`${name}/other`, 'original');
     await node.update({ fw: { activate, deactivate: unblock }, web: vpn });
-    expect(node.takeHooks().at(-1)).toBe('web.activate');
-    expect([node.isBlocked, await node.rollbackFailed()]).toEqual([false, false]);
+    expect(node.takeHooks().findLast((hook) => hook.startsWith('web'))).toBe('web.activate');
+    expect([node.isBlocked, await node.rollbackFailed()]).toEqual([false, true]);
+    expect(readJournal(node.stateDir).unstopped_services).toMatchObject([{ name: 'fw' }]);
   },
 );
 
@@ -270,7 +265,7 @@ test('keeps a new firewall stopped while it tries the services that the machine 
     vpn: { activate: 'touch $ROOT/route', deactivate: 'rm $ROOT/route' },
   });
   expect(await probe()).toBeUndefined();
-  expect(node.logged).toContain('cannot start a service again after the rollback');
+  expect(await node.failure()).toContain('services.fw stays stopped');
 });
 
 test('waits for the network after a reboot between two undo hooks', async () => {
@@ -316,7 +311,7 @@ test.each([
   };
   node.platformOptions = { ...node.platformOptions, probe: reboot };
   await expect(node.update({ fw: { activate: block, rollback: unblock } })).rejects.toThrow('reboot');
-  expect(node.takeHooks()).toEqual(['fw.activate', 'app.deactivate']);
+  expect(node.takeHooks()).toEqual(['app.deactivate', 'fw.activate']);
   if (!isCutOff) rmSync(node.blocked);
   node.platformOptions = { ...node.platformOptions, probe };
   await node.boot();

@@ -21,6 +21,10 @@ export interface ReconnectOptions {
 }
 
 const retryMs = 2_000;
+/** A tunnel or a link can come up some time after a hook or a reboot. */
+const maxSettlingMs = 20_000;
+/** A firewall can load its rules some time after its hook has returned. */
+const maxStartDelayMs = 10_000;
 
 /**
  * Repeats a probe until it succeeds, and returns its last failure if the deadline passes first.
@@ -65,4 +69,25 @@ export async function awaitReconnect(
     `${cutOffPrefix}, and rolled back after ${limit} (reconnect_timeout): ${failure}`,
     maxSummaryBytes,
   );
+}
+
+/**
+ * Returns true if the node connects to its site after a hook of a rollback, and still does a little later.
+ *
+ * @param timeoutMs the update's limit for its own connection check
+ * @throws the signal's reason
+ */
+export async function staysConnected(
+  timeoutMs: number,
+  settings: ManagedSettings | undefined,
+  options: ReconnectOptions,
+): Promise<boolean> {
+  const { probe, clock, signal } = options;
+  const connects = async () => {
+    const deadline = clock.monotonic() + Math.min(timeoutMs, maxSettlingMs);
+    return (await probeUntil(deadline, async () => await probe?.(settings), options)) === undefined;
+  };
+  if (!(await connects())) return false;
+  await sleep(clock, Math.min(timeoutMs, maxStartDelayMs), signal);
+  return await connects();
 }

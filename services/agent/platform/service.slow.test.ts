@@ -5,6 +5,7 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
 import { resetState } from '../control/state-dir.js';
 import { stateEntries } from '../control/state-entries.js';
+import { readJournal } from './journal.js';
 
 const wait = { timeout: 30_000 };
 type Endings = Readonly<Record<string, string | undefined>>;
@@ -58,9 +59,10 @@ class Node extends LinuxAgentHarness {
   }
 }
 
-const allHooks = 'node.activate a.activate a.check b.activate b.check c.activate c.check node.check';
+const allHooks =
+  'node.activate a.activate a.check b.activate b.check c.activate c.check a.check b.check node.check';
 
-test('services run in the order of the settings, between hooks.activate and hooks.check', async () => {
+test('services run in the order of the settings, and are checked again after the last other hook', async () => {
   const node = new Node();
   expect(await node.provision(node.files())).toBe(true);
   expect(node.takeTrace()).toBe(allHooks);
@@ -100,7 +102,7 @@ test('paths are allowed, may be links, and may overlap', async () => {
     b: { ...node.services.b, paths: [join(outside, 'inner')] },
   };
   expect(await node.provision({ files: [node.file('../outside/inner/f')] })).toBe(true);
-  expect(node.takeTrace()).toBe('node.activate a.activate a.check b.activate b.check node.check');
+  expect(node.takeTrace()).toBe('node.activate a.activate a.check b.activate b.check a.check node.check');
 });
 
 describe('a failure', wait, () => {
@@ -125,12 +127,28 @@ describe('a failure', wait, () => {
     expect(await node.failure()).toMatch(/^rollback failed: services.a.rollback .*services.b.activate/s);
   });
 
-  test('activates a service without a rollback hook again only if it had files before', async () => {
+  test('stops a service without a rollback hook only if Slipway created its files and directories', async () => {
     const node = new Node();
     await node.provision({ files: [node.file('a/f', 'old')] });
-    node.setHooks({ 'a.rollback': undefined, 'b.rollback': undefined, 'b.activate': 'false' });
+    node.write('c/other', 'own');
+    const withoutRollback = { 'a.rollback': undefined, 'b.rollback': undefined, 'c.rollback': undefined };
+    node.setHooks({ ...withoutRollback, 'c.activate': 'test ! -e $APP/c/f' });
     await node.provision(node.files());
-    expect(node.takeTrace()).toMatch(/b.activate node.rollback a.activate$/);
+    expect(node.takeTrace().split(' node.rollback ')[1]).toBe(
+      'b.deactivate a.activate c.activate a.check c.check node.check',
+    );
+  });
+
+  test('of a rollback makes the next provisioning run the hooks of that service, although its files are unchanged', async () => {
+    const node = new Node();
+    await node.provision(node.files('old'));
+    node.setHooks({ 'a.activate': 'false', 'a.rollback': 'false' });
+    await node.provision(node.files());
+    node.setHooks({});
+    node.takeTrace();
+    await node.provision(node.files('old'));
+    expect(node.takeTrace()).toBe('node.activate a.activate a.check node.check');
+    expect(readJournal(node.stateDir).unstopped_services).toEqual([]);
   });
 });
 
@@ -141,7 +159,7 @@ describe('after a restart', wait, () => {
     await node.interruptAt('b.activate');
     node.takeTrace();
     expect(await node.boot()).toBe(false);
-    expect(node.takeTrace()).toBe('a.check b.check c.activate c.check node.check');
+    expect(node.takeTrace()).toBe('a.check b.check c.activate c.check a.check b.check node.check');
   });
 
   test.each([
@@ -157,7 +175,7 @@ describe('after a restart', wait, () => {
     expect(node.takeTrace()).toMatch(/^(a.check )?node.rollback a.rollback b.rollback$/);
   });
 
-  test('the rollback resumes, and a check judges the interrupted hook', async () => {
+  test('the rollback resumes, and the checks follow its last hook', async () => {
     const node = new Node();
     await node.provision(node.files('old'));
     node.setHooks({ 'c.activate': 'false', 'b.rollback': 'sleep 1' });
@@ -165,7 +183,22 @@ describe('after a restart', wait, () => {
     await node.interruptAt('b.rollback');
     node.takeTrace();
     expect(await node.boot()).toBe(true);
-    expect([node.takeTrace(), await node.rollbackFailed()]).toEqual(['b.check c.rollback', false]);
+    expect([node.takeTrace(), await node.rollbackFailed()]).toEqual([
+      'c.rollback a.check b.check c.check node.check',
+      false,
+    ]);
+  });
+
+  test('an interrupted hook without a check is not repeated, and is reported as unverified', async () => {
+    const node = new Node({ 'b.activate': 'sleep 1; kill $$', 'b.check': undefined });
+    await node.configure(node.files());
+    await node.interruptAt('b.activate');
+    node.takeTrace();
+    expect(await node.boot()).toBe(false);
+    expect(node.takeTrace()).not.toContain('b.activate');
+    expect(readJournal(node.stateDir).unstopped_services).toMatchObject([
+      { name: 'b', problem: 'UNVERIFIED' },
+    ]);
   });
 
   test('under another name, each service that lost a credential is stopped once', async () => {

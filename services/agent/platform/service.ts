@@ -1,36 +1,30 @@
-// A service from the agent's settings: hooks that run only if a file below its paths changes.
+// Builds the definitions of a node's services from the agent's own settings and from those of its site.
 
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { Hooks, type HooksOptions } from './hooks.js';
-import { ProgressFile } from './progress-file.js';
+import type { Service } from '../../../shared/agent/services/change.js';
+import type { ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
+import { nodeHooksName } from '../../../shared/model/installation.js';
 import { resolvableDirectories } from './write-policy.js';
 
-export type ServiceSettings = HooksOptions['commands'] & { readonly paths: readonly string[] };
+export type ServiceSettings = Service['commands'] & { readonly paths: readonly string[] };
 
-/** The node's own hooks or a service's, with the progress of their activate hook. */
-export interface Workload {
-  readonly hooks: Hooks;
-  readonly progress: ProgressFile;
+/** The part of the agent's own settings that defines hooks. */
+export interface OwnServices {
+  readonly hooks: Service['commands'];
+  readonly services: Readonly<Record<string, ServiceSettings>>;
 }
 
-/** Resolves its paths when it is constructed, so an instance should serve one activation. */
-export class Service implements Workload {
-  readonly name: string;
-  readonly hooks: Hooks;
-  /** The file exists from just before the service's first hook starts until the activation ends. */
-  readonly progress: ProgressFile;
-  /** Without symbolic links. */
-  readonly paths: readonly string[];
+/** Returns the node's own hooks as a service without paths. */
+export function nodeService({ hooks }: OwnServices): Service {
+  return { name: nodeHooksName, paths: [], commands: hooks };
+}
 
-  constructor(name: string, { paths, ...commands }: ServiceSettings, options: HooksOptions) {
-    this.name = name;
-    this.hooks = new Hooks({ ...options, commands, service: name });
-    this.progress = new ProgressFile(options.logDirectory, `service-${name}`);
-    this.paths = resolvableDirectories(paths);
-  }
-
-  /** @param path without symbolic links */
-  owns(path: string): boolean {
-    return this.paths.some((directory) => isWithin(path, directory));
-  }
+/** A service from the site replaces the node's own service of that name. The site's services come last. */
+export function servicesOf(own: OwnServices, managed: ManagedSettings | undefined): Service[] {
+  const sent = managed?.services ?? {};
+  const kept = Object.entries(own.services).filter(([name]) => !Object.hasOwn(sent, name));
+  return [...kept, ...Object.entries(sent)].map(([name, { paths, ...commands }]) => ({
+    name,
+    paths: resolvableDirectories(paths),
+    commands,
+  }));
 }

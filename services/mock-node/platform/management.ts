@@ -1,15 +1,29 @@
-// Records the settings that a managed mock node receives, and simulates the switch to another agent release.
+// Records the settings that a managed mock node receives and the hooks that it would run, and simulates the switch to another agent release.
 
 import { join } from 'node:path';
 import type { Files } from '../../../shared/agent/state/files.js';
 import { stateDirectory } from '../../../shared/agent/state/layout.js';
-import type { Architecture, ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
-import type { NodeState } from '../../../shared/agent/state/node-state.js';
+import {
+  type Architecture,
+  type ManagedSettings,
+  storedSettingsSchema,
+} from '../../../shared/agent/state/managed-settings.js';
+import type {
+  CommittedConfiguration,
+  NodeState,
+  PendingUpdate,
+} from '../../../shared/agent/state/node-state.js';
 import { isNewer } from '../../../shared/model/agent-upgrade.js';
+import { simulateHooks } from './simulated-hooks.js';
 
 /** Returns the file with the settings of a node's last successful activation, as JSON. */
 export function managedSettingsPath(nodeDirectory: string): string {
   return join(stateDirectory(nodeDirectory), 'managed.json');
+}
+
+/** Returns the file that lists the hooks of a node's last activation, one on each line. */
+export function hooksPath(nodeDirectory: string): string {
+  return join(stateDirectory(nodeDirectory), 'hooks.txt');
 }
 
 export interface MockManagementOptions {
@@ -29,6 +43,27 @@ export class MockManagement {
 
   get architecture(): Architecture {
     return this.#options.architecture;
+  }
+
+  /**
+   * Lists the hooks that a real node would run for a configuration. Call it before {@link record}.
+   *
+   * @param installed undefined if the node has no files
+   * @param fails true if the activation is rolled back
+   */
+  async recordHooks(
+    installed: CommittedConfiguration | undefined,
+    next: CommittedConfiguration | PendingUpdate,
+    fails: boolean,
+  ): Promise<void> {
+    const { directory, files } = this.#options;
+    const recorded = await files.read(managedSettingsPath(directory));
+    const managed = recorded && storedSettingsSchema.parse(JSON.parse(recorded.toString()));
+    const before = { files: installed?.files ?? [], managed };
+    const isRenewal = 'kind' in next && next.kind === 'renewal';
+    const after = isRenewal ? { files: [...before.files, ...next.files], managed } : next;
+    const hooks = await simulateHooks(before, { files: after.files, managed: after.managed }, fails);
+    await files.write(hooksPath(directory), hooks.map((hook) => `${hook}\n`).join(''), 0o600);
   }
 
   /** Replaces the recorded settings. After a crash, the next start repeats this safely. */

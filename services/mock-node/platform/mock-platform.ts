@@ -182,7 +182,9 @@ export class MockPlatform implements Platform {
     const { configuration } = store.state;
     const placement = new Placement(directory, files);
     if (configuration?.status !== 'COMMITTED') return await placement.removeAllBut(configuration, present);
-    if (this.#options.failsActivation?.('provision')) {
+    const fails = this.#options.failsActivation?.('provision') === true;
+    await management?.recordHooks(undefined, configuration, fails);
+    if (fails) {
       await placement.removeAllBut({ ...configuration, status: 'WITHDRAWN' }, present);
       return await this.#recordFailure(store, configuration);
     }
@@ -200,7 +202,9 @@ export class MockPlatform implements Platform {
     if (update === undefined) return;
     const placement = new Placement(directory, files);
     const canFail = failsActivation !== undefined && !(await placement.hasBegun(update));
-    if (canFail && failsActivation(update.kind)) return await this.#recordFailure(store, update);
+    const fails = canFail && failsActivation(update.kind);
+    await management?.recordHooks(store.state.configuration, update, fails);
+    if (fails) return await this.#recordFailure(store, update);
     await store.installPendingKeys((key) => credentialsOfKey[key] ?? []);
     if (update.kind === 'update') await placement.removeAllBut(update, await files.list(directory));
     await placement.install(update, update.kind === 'renewal');

@@ -7,6 +7,7 @@ import * as assessment from './assessment.js';
 import * as credentials from './credentials.js';
 import * as machines from './machines.js';
 import * as provisioning from './provisioning.js';
+import * as services from './services.js';
 import type { Detected, Subject } from './subject.js';
 import * as updates from './updates.js';
 
@@ -51,10 +52,10 @@ const table = {
     health: 'FAILING',
     title: 'could not roll back, so the workload may be down',
     meaning:
-      'An activation failed, and so did its rollback. Ends when the node activates another configuration',
+      'An activation failed, and so did its rollback. Ends when the hooks of the named service succeed, or with a forced update. If no service is named, it ends when the node activates another configuration',
     advice: [causes.ROLLBACK_FAILED.remedy, updates.retryWithForce],
     inAnyState: true,
-    detect: updates.rollbackFailed,
+    detect: services.rollbackFailed,
   },
   UPDATE_UNANSWERED: {
     severity: 'CRITICAL',
@@ -199,12 +200,24 @@ const table = {
     health: 'FAILING',
     title: 'with a dropped service that may still be running',
     meaning:
-      'An update dropped a service from a managed node, and the hook that should stop it failed. Ends with a forced update, or when the profile has the service again',
+      'An update dropped a service from a managed node, and the hook that should stop it failed. Ends with a forced update, or when the hooks of the service succeed',
     advice: [
       'Stop the service on the node, whose log has the output of the hook',
       step('UPDATE', 'Then run "slipway update NAME --force" to clear this finding'),
     ],
-    detect: updates.serviceNotStopped,
+    detect: services.serviceNotStopped,
+  },
+  SERVICE_UNVERIFIED: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'with a service whose hook was interrupted',
+    meaning:
+      'A reboot or a crash interrupted a hook, and no `check` hook has verified its result. Ends with a forced update, or when the hooks of the service succeed',
+    advice: [
+      'Check the service on the node, and give it a check hook if it should run',
+      step('UPDATE', 'Then run "slipway update NAME --force" to clear this finding'),
+    ],
+    detect: services.serviceUnverified,
   },
   CREDENTIALS_EXPIRING: {
     severity: 'WARNING',

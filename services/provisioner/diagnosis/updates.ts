@@ -2,9 +2,7 @@
 
 import { only, type Step, step } from '../../../shared/model/advice.js';
 import { describeProgress } from '../../../shared/model/agent-upgrade.js';
-import { causes } from '../../../shared/model/causes.js';
 import { activeDownload, currentFallback, isProving } from '../model/agent-upgrade.js';
-import { currentInstallation } from '../model/credential-lifetime.js';
 import { lastFailedUpdate, unansweredUpdate } from '../model/failed-update.js';
 import {
   isOpen,
@@ -60,29 +58,6 @@ function describeFiles(
   if (reason === 'CONFIRMATION_MISSED' && (checkIn?.at ?? 0) < since)
     return 'it may have the old or the new files';
   return filesAfter.get(reason) ?? 'it still has its old files';
-}
-
-export function rollbackFailed({ record }: Subject): Detected {
-  const { state, update, renewal, rollbackFailedAt } = record;
-  const reason = 'ROLLBACK_FAILED';
-  if (state !== 'CONFIRMED') {
-    if (state === 'SHUT_DOWN' || record.reason !== reason) return undefined;
-    const advice = [causes[reason].remedy, step('RUN', 'Then run "slipway provision NAME"')];
-    const cause = 'could not roll back its configuration';
-    return { cause, details: record.message, reason, origin: record.revision, advice };
-  }
-  const attempt = [update, renewal].find((each) => each?.reason === reason);
-  // Releases before 0.4.0 recorded only the attempt.
-  const since =
-    rollbackFailedAt ?? (attempt && attempt.runId > (record.updatedBy ?? '') ? attempt.since : undefined);
-  if (since === undefined) return undefined;
-  return {
-    cause: 'could not roll back, and has activated nothing since',
-    details: attempt?.message,
-    reason,
-    since,
-    origin: attempt?.rollout,
-  };
 }
 
 export function updateUnanswered({ record }: Subject): Detected {
@@ -214,17 +189,6 @@ export function updateUnconfirmed({ record: { update, renewal }, now }: Subject)
     cause: `has not confirmed ${title} yet, so it may have the old or the new files`,
     since: sent.since,
   };
-}
-
-/** The site cannot see whether a service runs, so the operator ends this finding with a forced update or a provisioning. */
-export function serviceNotStopped({ record }: Subject): Detected {
-  const acknowledged = record.forcedBy ?? record.confirmed?.runId ?? '';
-  return currentInstallation(record)
-    ?.unstoppedServices?.filter(({ runId }) => runId >= acknowledged)
-    .map(({ name, message }) => ({
-      cause: `could not stop the dropped service ${name}, which may still be running`,
-      details: message,
-    }));
 }
 
 export function upgradeIgnored({ record }: Subject): Detected {

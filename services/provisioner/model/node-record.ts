@@ -274,7 +274,7 @@ export interface NodeRecord {
   readonly missedUpdate?: MissedUpdate | undefined;
   /** When the node last became current or only modified. That ends the updates which it had missed. */
   readonly becameCurrentAt?: number | undefined;
-  /** The last forced update that the node has activated since it was provisioned. */
+  /** The last forced update that the node has activated. It acknowledges the earlier problems of the node's services. */
   readonly forcedBy?: RunId | undefined;
   /** The last update or renewal that the node has activated since it was provisioned. */
   readonly updatedBy?: RunId | undefined;

@@ -38,7 +38,12 @@ export class LinuxAgentHarness {
   identity = 'web-1.example.net' as Identity;
   hooks: Partial<PlatformSettings['hooks']> = {};
   services: PlatformSettings['services'] = {};
-  platformOptions: Pick<LinuxPlatformOptions, 'management' | 'probe' | 'readNames'> = {};
+  platformOptions: Partial<
+    Pick<
+      LinuxPlatformOptions,
+      'management' | 'probe' | 'readNames' | 'spawnHook' | 'isShuttingDown' | 'clock'
+    >
+  > = {};
   /** If true, the node also reports to {@link registry}, and generates ECDSA keys instead of RSA. */
   hasNodeKey = false;
   readonly registry = new FakeRegistry();
@@ -50,7 +55,7 @@ export class LinuxAgentHarness {
   constructor() {
     mkdirSync(this.allowed, { recursive: true });
     mkdirSync(this.stateDir);
-    onTestFinished(() => this.#end());
+    onTestFinished(() => this.end());
   }
 
   get agent() {
@@ -60,7 +65,7 @@ export class LinuxAgentHarness {
 
   /** Ends the current boot and starts the next. Returns true if it is in provisioning mode. */
   async boot(): Promise<boolean> {
-    await this.#end();
+    await this.end();
     this.stopping = new AbortController();
     const { identity, stateDir } = this;
     const clock = { ...systemClock, now: this.now };
@@ -180,7 +185,8 @@ export class LinuxAgentHarness {
     return (await readState(this.stateDir))?.activationFailure?.rollbackFailed === true;
   }
 
-  async #end(): Promise<void> {
+  /** Ends the current boot. */
+  async end(): Promise<void> {
     if (this.#boot !== undefined) await endBoot(this.#boot, 0);
     this.#boot = undefined;
   }

@@ -190,7 +190,6 @@ export function updatesEnded({ update, renewal }: NodeRecord): Change {
     previousRevision: undefined,
     earlierFailure: undefined,
     missedUpdate: undefined,
-    forcedBy: undefined,
     agentFallback: undefined,
     rollbackFailedAt: undefined,
     checkIn: undefined,

@@ -150,6 +150,8 @@ export class InstallationTracker {
       match.installed !== undefined &&
       match.installed.factsDigest !== factsDigest;
     const superseded = supersededIds(stored, match.credentials, clock.now());
+    // A check-in without details must not end the findings about the node's services.
+    const { unstoppedServices } = installation ?? record.installation ?? {};
     const change = installed(record, match, {
       runId,
       digest,
@@ -157,7 +159,7 @@ export class InstallationTracker {
       modifiedCount: installation?.modifiedCount ?? 0,
       ...(installation?.origins && { origins: installation.origins }),
       ...(installation?.earlierAttributes && { earlierAttributes: installation.earlierAttributes }),
-      ...(installation?.unstoppedServices && { unstoppedServices: installation.unstoppedServices }),
+      ...(unstoppedServices && { unstoppedServices }),
       ...(superseded.length > 0 && { superseded }),
       ...(lacksDetails || lacksFacts ? { awaitsInspection: true } : { reportKey: report.key }),
     });

@@ -121,13 +121,12 @@ export function effectsOf(update: PlannedUpdate): Effects {
   ]);
   const mayBeEdited = !installation || modifiedCount > modifiedPaths.length ? after.keys() : [];
   const possible = ownersOf([...mayBeEdited, ...withFate('undetermined', 'target')]);
-  // A delivery does not keep its services' paths, so any of the dropped ones may have owned an orphaned file.
-  const hasOrphan = [...withFate('deleted', 'target'), ...withFate('restored', 'target')].some(
-    (target) => !rules?.services.some(({ paths }) => isBelow(target, paths)),
-  );
-  const droppedServices = Object.keys(hasOrphan ? (match.installed?.digests ?? {}) : {})
-    .filter((part) => !(part in next.digests))
-    .flatMap((part) => /^\(service (.+)\)$/.exec(part)?.[1] ?? []);
+  // A delivery does not keep its services' paths, so a dropped or redefined one may have owned any of the old files.
+  const changesOldFile =
+    dropped.some(({ fate }) => fate !== 'leftInPlace') || written.some((target) => before.has(target));
+  const formerServices = Object.entries(changesOldFile ? (match.installed?.digests ?? {}) : {})
+    .filter(([part, digest]) => next.digests[part] !== digest)
+    .flatMap(([part]) => /^\(service (.+)\)$/.exec(part)?.[1] ?? []);
   return {
     deleted: withFate('deleted'),
     restored: withFate('restored'),
@@ -140,7 +139,9 @@ export function effectsOf(update: PlannedUpdate): Effects {
     })),
     resetsTruncated: update.profileReply && installation?.earlierAttributes?.truncated ? true : undefined,
     services,
-    possibleServices: [...possible, ...droppedServices].filter((name) => !services.includes(name)),
+    possibleServices: [...new Set([...possible, ...formerServices])].filter(
+      (name) => !services.includes(name),
+    ),
     nodeHooks: rules?.nodeHooks ?? false,
     rulesKnown: rules !== undefined,
     lacksReconnectCheck: update.hasReconnectTimeout && !input.nodeChecksReconnect ? true : undefined,

@@ -84,8 +84,8 @@ export interface Installation {
     | FileOrigins
     | undefined;
   /**
-   * The last 16 services that the site dropped from a managed node, and whose hook failed to stop them. A service
-   * leaves the list if the site adds it again.
+   * The last 16 services that may not run with the installed files, or that may still run although they were dropped.
+   * A service leaves the list when its hooks next succeed.
    */
   unstoppedServices: UnstoppedService[];
   /** Not set if there are none. */
@@ -117,14 +117,20 @@ export interface EarlierAttribute {
   protectsData: boolean;
 }
 
-/** A dropped service that may still be running. */
+/** A service that may not be in the state that the node's files describe. */
 export interface UnstoppedService {
-  /** The service's name. At most 200 bytes. */
+  /** The service's name, or "(node)" for the node's own hooks. At most 200 bytes. */
   name: string;
-  /** The run that dropped it (UUID). */
+  /** The run whose hook failed (UUID). */
   runId: string;
   /** The hook and how it failed, without its output. At most 200 bytes. */
   message: string;
+  /**
+   * NOT_STOPPED: the run dropped the service, and could not stop it. An unset or unknown value means the same.
+   * NOT_RESTORED: the run was rolled back, and the service could neither load the restored files nor be stopped.
+   * UNVERIFIED: a reboot or a crash interrupted the hook, and no check has verified its result.
+   */
+  problem?: string | undefined;
 }
 
 /**
@@ -554,7 +560,7 @@ export const EarlierAttribute: MessageFns<EarlierAttribute> = {
 };
 
 function createBaseUnstoppedService(): UnstoppedService {
-  return { name: "", runId: "", message: "" };
+  return { name: "", runId: "", message: "", problem: undefined };
 }
 
 export const UnstoppedService: MessageFns<UnstoppedService> = {
@@ -567,6 +573,9 @@ export const UnstoppedService: MessageFns<UnstoppedService> = {
     }
     if (message.message !== undefined && message.message !== "") {
       writer.uint32(26).string(message.message);
+    }
+    if (message.problem !== undefined) {
+      writer.uint32(34).string(message.problem);
     }
     return writer;
   },
@@ -608,6 +617,14 @@ export const UnstoppedService: MessageFns<UnstoppedService> = {
             message.message = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -628,6 +645,7 @@ export const UnstoppedService: MessageFns<UnstoppedService> = {
     message.name = object.name ?? "";
     message.runId = object.runId ?? "";
     message.message = object.message ?? "";
+    message.problem = object.problem ?? undefined;
     return message;
   },
 };

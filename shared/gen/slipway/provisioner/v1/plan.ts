@@ -161,7 +161,7 @@ export interface PlanEffects {
   rulesKnown: boolean;
   /**
    * Further services whose hooks may run: for undetermined files, for local edits that are not listed, or because a
-   * managed node loses the service.
+   * managed node loses the service or its former paths.
    */
   possibleServices: string[];
   /** True if the site has a reconnect_timeout, but the agent is too old to roll back an update that cuts it off. */

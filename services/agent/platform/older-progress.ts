@@ -1,0 +1,139 @@
+// Converts the progress of the hooks to and from the form in which agents of 0.6.0 or older record it. An upgrade or a
+// fallback can change the agent in the middle of an activation, and an older agent deletes `hook_run` from the journal.
+
+import {
+  type Change,
+  findService,
+  hasHook,
+  owns,
+  type Service,
+} from '../../../shared/agent/services/change.js';
+import { stopStep } from '../../../shared/agent/services/plan.js';
+import type { Result, StepRecord } from '../../../shared/agent/services/step.js';
+import { describeFiles } from './describe-files.js';
+import type { HookRun, Journal, OlderProgress, Transaction } from './journal.js';
+import { machineStart, ProgressFile } from './progress-file.js';
+
+type Definitions = Pick<Change, 'node' | 'before' | 'after'>;
+
+const succeeded: Result = { outcome: 'SUCCEEDED' };
+const interrupted: Result = {
+  outcome: 'UNKNOWN',
+  message: 'an older agent was interrupted during the rollback',
+};
+
+/** Returns the journal's fields for a run, or for none. */
+export function recordedRun(run: HookRun | undefined): Pick<Journal, 'hook_run'> & OlderProgress {
+  const { steps = [], rollback } = run ?? {};
+  const stopped = steps.filter(({ hook }) => hook !== 'activate').map(({ service }) => service);
+  // A service that the rollback has deactivated may only be stopped for a trial.
+  const isRestored = (name: string) =>
+    (rollback?.steps.findLast(({ service }) => service === name)?.hook ?? 'deactivate') !== 'deactivate';
+  return {
+    hook_run: run,
+    stopped_services: stopped.length === 0 ? undefined : stopped,
+    restoring: rollback && run?.run_id,
+    restoring_service: undefined,
+    services_to_restore: rollback && steps.map(({ service }) => service).filter((name) => !isRestored(name)),
+    undo_steps: undefined,
+  };
+}
+
+/** Returns the activation or the rollback that an older agent has begun, or undefined if there is none. */
+export function readOlderRun(
+  journal: Journal,
+  definitions: Definitions,
+  stateDir: string,
+): HookRun | undefined {
+  const { transaction, restoring, undo_steps: undoSteps } = journal;
+  if (transaction !== undefined && transaction.phase !== 'PREPARING')
+    return readActivation(transaction, journal, definitions, stateDir);
+  const runId = restoring ?? undoSteps?.[0]?.run_id;
+  return runId === undefined ? undefined : readRollback(runId, journal, definitions, stateDir);
+}
+
+function readActivation(
+  transaction: Transaction,
+  journal: Journal,
+  definitions: Definitions,
+  stateDir: string,
+): HookRun {
+  const { before, after } = definitions;
+  const changed = after.filter(({ name }) => transaction.services?.includes(name));
+  const files = describeFiles(
+    transaction,
+    journal,
+    [...before, ...after],
+    ({ path, action, original }) =>
+      action !== 'REPLACE' || original !== undefined || changed.some((service) => owns(service, path)),
+  );
+  return {
+    run_id: transaction.run_id,
+    machine_start: new ProgressFile(stateDir).isFromEarlierBoot ? '' : machineStart(),
+    ...files,
+    steps: transaction.phase === 'ACTIVATED' ? startedSteps(journal, definitions, stateDir) : [],
+  };
+}
+
+/** The result of an activate hook is in its progress file. A stop's failure is in the list of problems. */
+function startedSteps(
+  journal: Journal,
+  { node, before, after }: Definitions,
+  stateDir: string,
+): StepRecord[] {
+  const started = after.filter(({ name }) => new ProgressFile(stateDir, name).exists);
+  const stopped = before.filter(({ name }) => journal.stopped_services?.includes(name));
+  return [
+    ...[node, ...started].map(({ name }): StepRecord => ({ service: name, hook: 'activate' })),
+    ...stopped.map((service): StepRecord => {
+      const problem = journal.unstopped_services?.find(({ name }) => name === service.name);
+      const result: Result = problem ? { outcome: 'FAILED', message: problem.message } : succeeded;
+      return { service: service.name, hook: stopStep(service).hook, result };
+    }),
+  ];
+}
+
+/** The transaction is gone, so each started service's first directory stands for its changed files. */
+function readRollback(runId: string, journal: Journal, definitions: Definitions, stateDir: string): HookRun {
+  const { node, before, after } = definitions;
+  const steps = startedSteps(journal, definitions, stateDir);
+  const started = steps.flatMap(({ service }) => findService([...after, ...before], service) ?? []);
+  const installed = [...journal.created, ...(journal.replaced ?? [])];
+  const changes = installed.map((path) => ({ path, action: 'REPLACE' }) as const);
+  const transaction = { changes, displaced: [], directories: [] };
+  const { files, vacant_paths } = describeFiles(transaction, journal, [...before, ...after], () => false);
+  const changed = started.flatMap((service) =>
+    service.paths
+      .slice(0, 1)
+      .map((path) => ({ path, wasDelivered: false, isDelivered: after.includes(service), isChanged: true })),
+  );
+  const due = [
+    ...(journal.services_to_restore ?? []),
+    ...(journal.undo_steps ?? []).map(({ service }) => service),
+  ];
+  // The older agent ran no hook for a service with neither a rollback hook nor a file.
+  const restored = started
+    .filter(({ name }) => !due.includes(name))
+    .map((service) => findService(before, service.name) ?? service)
+    .filter((service) => hasHook(service, 'rollback') || installed.some((path) => owns(service, path)));
+  return {
+    run_id: runId,
+    machine_start: machineStart(),
+    files: [...files, ...changed],
+    vacant_paths,
+    steps,
+    rollback: {
+      has_rebooted: false,
+      steps: [node, ...restored].map((each) => restoreRecord(each, journal, node)),
+    },
+  };
+}
+
+function restoreRecord(service: Service, journal: Journal, node: Service): StepRecord {
+  const { restoring, restoring_service: running = node.name, stopped_services: stopped } = journal;
+  return {
+    service: service.name,
+    hook: hasHook(service, 'rollback') && !stopped?.includes(service.name) ? 'rollback' : 'activate',
+    result: restoring !== undefined && running === service.name ? interrupted : succeeded,
+  };
+}

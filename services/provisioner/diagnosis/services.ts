@@ -1,0 +1,68 @@
+// Detects the findings about a node's services: those that may not be in the state that its files describe.
+
+import { step } from '../../../shared/model/advice.js';
+import { causes } from '../../../shared/model/causes.js';
+import {
+  nodeHooksName,
+  type ServiceProblem,
+  type UnstoppedService,
+} from '../../../shared/model/installation.js';
+import type { NodeRecord } from '../model/node-record.js';
+import type { Detected, Subject } from './subject.js';
+
+/** The events show a failed rollback at once and for any agent. The node's own list names the services, and outlasts other updates. */
+export function rollbackFailed({ record }: Subject): Detected {
+  const { state, update, renewal, rollbackFailedAt } = record;
+  const reason = 'ROLLBACK_FAILED';
+  if (state !== 'CONFIRMED') {
+    if (state === 'SHUT_DOWN' || record.reason !== reason) return undefined;
+    const advice = [causes[reason].remedy, step('RUN', 'Then run "slipway provision NAME"')];
+    const cause = 'could not roll back its configuration';
+    return { cause, details: record.message, reason, origin: record.revision, advice };
+  }
+  const attempt = [update, renewal].find((each) => each?.reason === reason);
+  // Releases before 0.4.0 recorded only the attempt.
+  const since =
+    rollbackFailedAt ?? (attempt && attempt.runId > (record.updatedBy ?? '') ? attempt.since : undefined);
+  const services = servicesWith('NOT_RESTORED', record);
+  if (since === undefined && services.length === 0) return undefined;
+  const earlier = services.filter(({ runId }) => runId !== attempt?.runId);
+  return {
+    cause:
+      services.length === 0
+        ? 'could not roll back, and has activated nothing since'
+        : `could not roll back ${services.map(titleOf).join(', ')}`,
+    details: [attempt?.message, ...earlier.map(({ message }) => message)].filter(Boolean).join('\n'),
+    reason,
+    since,
+    origin: attempt?.rollout,
+  };
+}
+
+export function serviceNotStopped({ record }: Subject): Detected {
+  return servicesWith('NOT_STOPPED', record).map(({ name, message }) => ({
+    cause: `could not stop the dropped service ${name}, which may still be running`,
+    details: message,
+  }));
+}
+
+export function serviceUnverified({ record }: Subject): Detected {
+  return servicesWith('UNVERIFIED', record).map((service) => ({
+    cause: `does not know the state of ${titleOf(service)}, because a hook was interrupted and no check followed`,
+    details: service.message,
+  }));
+}
+
+/**
+ * Uses the node's last report even if it has activated another run since, because only the node can tell that a problem is
+ * solved. The site cannot see a repair by hand, so a forced update acknowledges all earlier problems.
+ */
+function servicesWith(wanted: ServiceProblem, { installation, forcedBy }: NodeRecord): UnstoppedService[] {
+  return (installation?.unstoppedServices ?? []).filter(
+    ({ problem = 'NOT_STOPPED', runId }) => problem === wanted && runId >= (forcedBy ?? ''),
+  );
+}
+
+function titleOf({ name }: UnstoppedService): string {
+  return name === nodeHooksName ? 'the workload of its own hooks' : `the service ${name}`;
+}

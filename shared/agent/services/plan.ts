@@ -1,0 +1,156 @@
+// Derives the hooks of an activation and of its rollback. It has no side effects.
+//
+// The rule: when an activation or a rollback ends, each service that it touched runs with the files that are then on
+// disk, or is stopped if the profile has dropped it. A rollback stops a service only if Slipway created all its files
+// and directories; any other service loads the restored files. Checks follow the last other hook of any service.
+//
+// For example, an update drops `cron`, adds `api` in a new directory, and replaces a file of the machine's own nginx,
+// whose hook then fails. The activation runs cron.deactivate, api.activate and nginx.activate. The rollback runs
+// api.deactivate, nginx.activate and cron.activate, and then the checks of nginx and cron.
+
+import {
+  type Change,
+  findService,
+  hasHook,
+  originOf,
+  type Service,
+  type TouchedService,
+  touchedServices,
+} from './change.js';
+import { regainConnection } from './regain-connection.js';
+import { type HookResult, type HookStep, lastResults, type Plan, type StepRecord } from './step.js';
+
+/** How far an activation had come when it failed. */
+export interface Rollback {
+  readonly started: readonly StepRecord[];
+  /** True if the machine has booted with the new files, so that any service may have loaded them. */
+  readonly hasRebooted: boolean;
+  /** True if the node can test its connection to the site. */
+  readonly canProbe: boolean;
+}
+
+/** Returns the steps that activate the change, or with `rollback` those that follow the restoring of its files. */
+export function planSteps(change: Change, rollback?: Rollback): Plan {
+  return rollback === undefined ? activate(change) : rollBack(change, rollback);
+}
+
+/** Returns the step that stops a service. Without `deactivate`, the best that a hook can do is to load what is left. */
+export function stopStep(service: Service): HookStep {
+  const hooks = ['deactivate', 'rollback'] as const;
+  return { action: 'STOP', service, hook: hooks.find((hook) => hasHook(service, hook)) ?? 'activate' };
+}
+
+/**
+ * Ends at the first failure, unless it is that of a stop. Stops come first, because a dropped service can hold the port
+ * of a new one, or be the same daemon. A service's check also precedes the next service, which may depend on it.
+ */
+function* activate(change: Change): Plan {
+  const touched = touchedServices(change);
+  const stopped = touched.filter(({ isStopped }) => isStopped).map(({ service }) => service);
+  const loaded = touched.filter(({ isStopped }) => !isStopped).map(({ service }) => service);
+  const lastActivated = loaded.findLastIndex((service) => hasHook(service, 'activate'));
+  const checkedTooEarly = loaded.slice(0, Math.max(lastActivated, 0));
+  const steps = [
+    loadStep(change.node),
+    ...stopped.map(stopStep),
+    ...loaded.flatMap((service) => [loadStep(service), checkStep(service)]),
+    ...checkedTooEarly.map(checkStep),
+    checkStep(change.node),
+  ];
+  for (const step of steps.filter(isConfigured)) {
+    const outcome = yield step;
+    if (outcome === 'FAILED' && step.action !== 'STOP') return;
+  }
+}
+
+function* rollBack(change: Change, rollback: Rollback): Plan {
+  const results = yield* collectResults(restore(change, rollback));
+  const running = lastResults(results).filter((result) => mustRunAfter(result, change));
+  const services = running.map(({ service }) => service).filter((service) => service !== change.node);
+  const checked = running.length > services.length ? [...services, change.node] : services;
+  for (const step of checked.map(checkStep).filter(isConfigured)) yield step;
+}
+
+/** Continues after a failure, so that one service cannot keep the others from being restored. */
+function* restore(change: Change, rollback: Rollback): Plan {
+  const reached = touchedServices(change).filter(({ service }) => mayHaveLoaded(service, rollback));
+  const steps = undoSteps(reached, change);
+  for (const step of steps) yield step;
+  if (!rollback.canProbe) return;
+  const deactivated = steps.filter(({ hook }) => hook === 'deactivate').map(({ service }) => service);
+  const stoppable = reached
+    .map(({ service }) => service)
+    .filter((service) => hasHook(service, 'deactivate') && !deactivated.includes(service));
+  // A service that has worked before is no suspect, because the site may just be down.
+  yield* regainConnection(
+    stoppable.filter((service) => originOf(service, change) === 'NEW'),
+    stoppable.filter((service) => originOf(service, change) === 'MACHINE'),
+  );
+}
+
+/** Passes on a plan's steps, and returns the results of its hooks. A hook that is not configured succeeds without a step. */
+function* collectResults(plan: Plan): Plan<HookResult[]> {
+  const results: HookResult[] = [];
+  for (let next = plan.next(); !next.done; ) {
+    const step = next.value;
+    const outcome = step.action === 'PROBE' || isConfigured(step) ? yield step : 'SUCCEEDED';
+    if (step.action !== 'PROBE') results.push({ ...step, outcome });
+    next = plan.next(outcome);
+  }
+  return results;
+}
+
+/** A service without `activate` loads its files by itself. */
+function mayHaveLoaded(service: Service, { started, hasRebooted }: Rollback): boolean {
+  return (
+    hasRebooted || !hasHook(service, 'activate') || started.some((step) => step.service === service.name)
+  );
+}
+
+/** Returns the node's own step, then the stops in reverse order, then one step for each other service, dropped ones last. */
+function undoSteps(reached: readonly TouchedService[], change: Change): HookStep[] {
+  const { node, hasActivated, before, after } = change;
+  const steps = reached.flatMap((touched) => undoStepsOf(touched, change));
+  const stops = steps.filter(({ action }) => action === 'STOP');
+  const names = new Set([...after, ...before].map(({ name }) => name));
+  const loads = [...names].flatMap(
+    (name) => steps.find(({ action, service }) => action === 'LOAD' && service.name === name) ?? [],
+  );
+  // The node's own hooks have no paths, so nothing shows that a first activation left anything to load.
+  const own = hasActivated || hasHook(node, 'rollback') ? [reloadStep(node)] : [];
+  return [...own, ...stops.toReversed(), ...loads];
+}
+
+/** Prefers the earlier definitions, because the new hooks may have caused the failure. */
+function undoStepsOf({ service, isStopped, predecessors }: TouchedService, change: Change): HookStep[] {
+  // The rollback hook of a dropped service may be the one that stopped it.
+  if (isStopped) return [loadStep(service)];
+  if (originOf(service, change) === 'NEW' && !hasHook(service, 'rollback')) return [stopStep(service)];
+  const earlier = findService(change.before, service.name);
+  const isRenamed = earlier === undefined && predecessors.length > 0;
+  const own = isRenamed && !hasHook(service, 'rollback') ? [] : [earlier ?? service];
+  return [...own, ...predecessors].map(reloadStep);
+}
+
+/** The rollback hook of a service that Slipway has not run before may stop it, so its check proves nothing. */
+function mustRunAfter({ action, service, hook, outcome }: HookResult, change: Change): boolean {
+  if (action !== 'LOAD' || outcome === 'FAILED') return false;
+  if (service === change.node) return change.hasActivated;
+  return hook === 'activate' || originOf(service, change) === 'DELIVERED';
+}
+
+function loadStep(service: Service): HookStep {
+  return { action: 'LOAD', service, hook: 'activate' };
+}
+
+function reloadStep(service: Service): HookStep {
+  return { action: 'LOAD', service, hook: hasHook(service, 'rollback') ? 'rollback' : 'activate' };
+}
+
+function checkStep(service: Service): HookStep {
+  return { action: 'CHECK', service, hook: 'check' };
+}
+
+function isConfigured({ service, hook }: HookStep): boolean {
+  return hasHook(service, hook);
+}
