@@ -2,19 +2,45 @@
 services:
   ssh:
     paths: [/etc/ssh]
-    activate: systemctl reload-or-restart ssh
+    activate: systemctl reset-failed ssh; mkdir -p /run/sshd && sshd -t && systemctl restart ssh
   haproxy:
     paths: [/etc/haproxy]
-    activate: haproxy -c -f /etc/haproxy/haproxy.cfg && systemctl reload-or-restart haproxy
+    # A reload exits with 0 even if HAProxy rejects it, so wait for a new worker.
+    activate: |
+      set -e
+      haproxy -c -f /etc/haproxy/haproxy.cfg
+      old=$(pgrep -nx haproxy || true)
+      systemctl reset-failed haproxy || true
+      systemctl reload-or-restart haproxy
+      for second in $(seq 10); do sleep 1; pgrep -nx haproxy | grep -qvx "$old" && exit 0; done
+      journalctl --unit haproxy --lines 20 --output cat; exit 1
   nginx:
     paths: [/etc/nginx]
-    activate: systemctl reload-or-restart nginx
+    # A reload exits with 0 even if nginx rejects it, so wait for a new worker.
+    activate: |
+      set -e
+      nginx -t
+      old=$(pgrep -nfx 'nginx: worker process' || true)
+      systemctl reset-failed nginx || true
+      systemctl reload-or-restart nginx
+      for second in $(seq 10); do sleep 1; pgrep -nfx 'nginx: worker process' | grep -qvx "$old" && exit 0; done
+      tail -n 3 /var/log/nginx/error.log; exit 1
   app:
     paths: [/etc/app]
   postgresql-settings:
     paths: [/etc/postgresql/15/main]
-    activate: systemctl restart postgresql@15-main
+    activate: systemctl reset-failed postgresql@15-main; systemctl restart postgresql@15-main
   # A new certificate or password needs no restart.
   postgresql:
     paths: [/etc/postgresql/site]
-    activate: systemctl reload postgresql@15-main && runuser -u postgres -- psql -v ON_ERROR_STOP=1 < /etc/postgresql/site/app.sql
+    # A reload exits with 0 even if PostgreSQL rejects the certificate, so compare the one that it serves.
+    activate: |
+      set -e
+      [ -e /etc/postgresql/site/app.sql ] || exit 0    # a rollback has removed the files
+      sql() { runuser -u postgres -- psql -At -v ON_ERROR_STOP=1 "$@"; }
+      systemctl reset-failed postgresql@15-main || true
+      systemctl reload-or-restart postgresql@15-main
+      sql < /etc/postgresql/site/app.sql
+      address=$(sql -c 'SHOW listen_addresses'):$(sql -c 'SHOW port')
+      served=$(openssl s_client -starttls postgres -connect "$address" | openssl x509)
+      [ "$served" = "$(openssl x509 -in /etc/postgresql/site/server.crt)" ] || { echo 'PostgreSQL kept its old certificate.'; exit 1; }

@@ -207,6 +207,16 @@ test('a broken profile is rolled back, slipway why names the service, and the pr
   await editProfiles('s/retrun/return/');
 });
 
+test('a change that passes nginx -t but cannot be loaded is rolled back', { tags: 'extended' }, async () => {
+  // sshd has this port.
+  await editProfiles('s/listen 443 ssl;/& listen 22;/');
+  expect(await attempt(`${apply} --undo-on-failure`)).toMatch(/ACTIVATION_FAILED.*exit code 1$/s);
+  expect(await web.run('cat /etc/nginx/conf.d/site.conf')).not.toContain('listen 22');
+  expect(await page()).toMatch(/is web-1/);
+  await site.waitFor('slipway why web-1.slipway.test | grep -q "is well"');
+  await editProfiles('s/ listen 22;//');
+});
+
 test('the line reports an approval, a refusal, a failed hook and a name that is taken', {
   tags: 'extended',
   timeout: 900_000,

@@ -136,12 +136,8 @@ write_files:
       # The node needs only outbound connections. Its stream stays open for operator commands.
       call_home: true
       call_home_keep_open: true
-      # To let the helper configure a service, allow its directory and add hooks. For example:
-      # allowed_paths: [/etc/nginx/conf.d]
-      # hooks:
-      #   activate: nginx -t && systemctl reload-or-restart nginx
-      #   check: curl -fsS http://localhost/
-      #   rollback: systemctl reload-or-restart nginx
+      # To let the site configure a daemon, add its directories and hooks under "services".
+      # docs/guides/write-profiles.md#services in the Slipway package has hooks for nginx and others.
 
 runcmd:
   - [systemctl, enable, --now, --no-block, slipway-agent.service]

@@ -17,6 +17,7 @@ export const PATH = `${process.env.PATH}:/usr/sbin`;
 const systemctl = `#!/bin/sh
 set -e
 cd "$NODE_ROOT"
+[ "$1" != reset-failed ] || exit 0
 case $2 in
   haproxy)
     if [ -e broken ]; then rm broken; cat etc/haproxy/haproxy.cfg; exit 1; fi
@@ -46,6 +47,8 @@ export async function startExample(secrets: Readonly<Record<string, string>>) {
       .replaceAll('192.0.2.', '127.0.0.')
       .replaceAll(/owner: [\w-]+/g, `owner: ${user}`)
       .replace(/user haproxy|runuser -u postgres -- /, '')
+      .replace('mkdir -p /run/sshd && sshd -t && ', '')
+      .replace('nginx -t', 'nginx -t -e stderr -p "$NODE_ROOT" -c nginx.conf')
       .replace('{ port: 443 }', `{ port: ${ports.www} }`)
       .replace('web_port: 8443, db_port: 5432', `web_port: ${ports.web}, db_port: ${postgres.port}`);
   const write = (name: string, text: string) => writeFileSync(join(site.directory, name), text);
