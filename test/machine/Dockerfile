@@ -41,3 +41,9 @@ RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommend
  && systemctl disable ssh.service && systemctl enable ssh.socket \
  && printf '%s\n' 'datasource_list: [NoCloud]' 'network: {config: disabled}' 'preserve_hostname: true' \
       'growpart: {mode: "off"}' 'resize_rootfs: false' 'locale: false' >/etc/cloud/cloud.cfg.d/99-container.cfg
+
+# A site and its only node in one machine, with each daemon for which the manual recommends a hook.
+FROM site AS daemons
+RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
+      nginx openssh-server haproxy postgresql nftables >/dev/null \
+ && systemctl disable haproxy postgresql

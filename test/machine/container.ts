@@ -14,7 +14,7 @@ export async function docker(...args: readonly string[]): Promise<string> {
 
 export interface ContainerOptions {
   /** The stage of test/machine/Dockerfile. */
-  readonly target: 'site' | 'host' | 'node' | 'server' | 'cloud';
+  readonly target: 'site' | 'host' | 'node' | 'server' | 'cloud' | 'daemons';
   /** The Docker network, which also prefixes the container's name. */
   readonly network: string;
   readonly hostname: string;
@@ -22,6 +22,8 @@ export interface ContainerOptions {
   readonly alias?: string;
   /** Read-only bind mounts, as `source:destination`. */
   readonly mounts: readonly string[];
+  /** Further Linux capabilities. */
+  readonly capabilities?: readonly string[];
 }
 
 export class Container {
@@ -35,7 +37,7 @@ export class Container {
 
   /** Builds the image, starts the container and waits until systemd has booted. */
   async start(): Promise<void> {
-    const { target, network, hostname, alias = hostname, mounts } = this.#options;
+    const { target, network, hostname, alias = hostname, mounts, capabilities = [] } = this.#options;
     const image = `slipway-test-machine-${target}`;
     await docker('build', '--target', target, '--tag', image, join(projectRoot(), 'test/machine'));
     await docker(
@@ -52,6 +54,7 @@ export class Container {
       ],
       // systemd mounts file systems and manages the container's cgroup. It does not need --privileged.
       ...['--cap-add', 'SYS_ADMIN', '--security-opt', 'apparmor=unconfined', '--cgroupns', 'private'],
+      ...capabilities.flatMap((capability) => ['--cap-add', capability]),
       ...['--tmpfs', '/run', '--tmpfs', '/run/lock', image],
     );
     await this.waitFor('systemctl is-active multi-user.target');
