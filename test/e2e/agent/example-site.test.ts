@@ -22,7 +22,7 @@ test('the example passes the strict check without its secrets', async () => {
 test('the example serves through its balancer and database, and leaks no secret', {
   timeout: 400_000,
 }, async ({ skip }) => {
-  for (const program of ['haproxy', 'nginx', 'psql', 'ssh-keygen'])
+  for (const program of ['haproxy', 'nginx', 'openssl', 'pgrep', 'psql', 'ssh-keygen'])
     skip(
       spawnSync('sh', ['-c', `command -v ${program}`], { env: { PATH } }).status !== 0,
       `${program} is not on the PATH`,
