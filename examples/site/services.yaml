@@ -13,7 +13,7 @@ services:
       systemctl reset-failed haproxy || true
       systemctl reload-or-restart haproxy
       for second in $(seq 10); do sleep 1; pgrep -nx haproxy | grep -qvx "$old" && exit 0; done
-      journalctl --unit haproxy --lines 20 --output cat; exit 1
+      journalctl --unit haproxy --since -1min --output cat | grep -F '[ALERT]' | tail -n 3; exit 1
   nginx:
     paths: [/etc/nginx]
     # A reload exits with 0 even if nginx rejects it, so wait for a new worker.
@@ -33,10 +33,11 @@ services:
   # A new certificate or password needs no restart.
   postgresql:
     paths: [/etc/postgresql/site]
-    # A reload exits with 0 even if PostgreSQL rejects the certificate, so compare the one that it serves.
+    # A reload exits with 0 even if PostgreSQL rejects the certificate or key, so check the key and compare the served certificate.
     activate: |
       set -e
       [ -e /etc/postgresql/site/app.sql ] || exit 0    # a rollback has removed the files
+      [ "$(stat -c %U:%a /etc/postgresql/site/server.key)" = postgres:600 ] || { echo 'Only postgres may own and read server.key.'; exit 1; }
       sql() { runuser -u postgres -- psql -At -v ON_ERROR_STOP=1 "$@"; }
       systemctl reset-failed postgresql@15-main || true
       systemctl reload-or-restart postgresql@15-main

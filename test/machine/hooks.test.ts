@@ -34,6 +34,8 @@ interface Daemon {
   readonly ask: string;
   /** A script that accepts the broken files. */
   readonly syntaxCheck?: string;
+  /** The hook's output for the broken files. */
+  readonly cause: RegExp;
   /** Whether the hook reloads the daemon instead of restarting it. */
   readonly reloads?: boolean;
   /** Whether the daemon has no files before Slipway delivers them. */
@@ -50,6 +52,7 @@ const daemons: readonly Daemon[] = [
         `server { listen 8000; ${isBroken ? `listen ${usedPort};` : ''} return 200 ${text}; }`,
       ),
     ask: get(8000),
+    cause: /Address already in use/,
     syntaxCheck: 'nginx -t',
     reloads: true,
   },
@@ -66,6 +69,7 @@ const daemons: readonly Daemon[] = [
           http-request return content-type text/plain string ${text}`,
       ),
     ask: get(8001),
+    cause: /Address already in use/,
     syntaxCheck: 'haproxy -c -f /etc/haproxy/haproxy.cfg',
     reloads: true,
   },
@@ -78,6 +82,7 @@ const daemons: readonly Daemon[] = [
         `ListenAddress 127.0.0.1:${isBroken ? usedPort : 22}\nVersionAddendum ${text}`,
       ),
     ask: `ssh-keyscan -t ed25519 127.0.0.1 2>&1 | awk '/^#/ { print $NF }'`,
+    cause: /ssh.service failed/,
     syntaxCheck: 'sshd -t',
   },
   {
@@ -89,19 +94,22 @@ const daemons: readonly Daemon[] = [
         `listen_addresses = '127.0.0.1'\nport = ${isBroken ? usedPort : 5432}\ncluster_name = ${text}`,
       ),
     ask: `${psql} 'SHOW cluster_name'`,
+    cause: /15-main.service failed/,
     syntaxCheck:
       'runuser -u postgres -- /usr/lib/postgresql/15/bin/postgres -D /etc/postgresql/15/main -C port',
   },
   {
     service: 'postgresql',
     unit: 'postgresql@15-main',
-    // PostgreSQL rejects a key that other users can read.
+    // The broken key does not match the certificate.
     configure: (text, isBroken) => `mkdir -p /etc/postgresql/site; cd /etc/postgresql/site
       openssl req -x509 -newkey ed25519 -nodes -subj /CN=${text} -keyout server.key -out server.crt
-      chown postgres server.key; chmod ${isBroken ? 644 : 600} server.key; echo 'SELECT 1' >app.sql
+      ${isBroken ? 'openssl genpkey -algorithm ed25519 -out server.key' : ''}
+      chown postgres server.key; echo 'SELECT 1' >app.sql
       printf '%s\\n' "listen_addresses = '127.0.0.1'" "ssl_cert_file = '$PWD/server.crt'" \\
         "ssl_key_file = '$PWD/server.key'" >../15/main/conf.d/site.conf`,
     ask: `openssl s_client -starttls postgres -connect 127.0.0.1:5432 | sed -n 's/^subject=CN = //p'`,
+    cause: /kept its old certificate/,
     reloads: true,
   },
   {
@@ -110,6 +118,7 @@ const daemons: readonly Daemon[] = [
     configure: (text, isBroken) =>
       write('/etc/app/app.env', `PORT=${isBroken ? usedPort : 8080}\nTEXT=${text}`),
     ask: get(8080),
+    cause: /Failed to connect/,
     isNew: true,
   },
   {
@@ -120,50 +129,64 @@ const daemons: readonly Daemon[] = [
       return write(path, content);
     },
     ask: get(8081),
+    cause: /api.service failed/,
     isNew: true,
   },
 ];
 
 // Each daemon's tests run in order.
-describe.each(daemons)('$service', ({ service, unit, configure, ask, syntaxCheck, reloads, isNew }) => {
-  const mainPid = () => machine.run(`systemctl show --value --property MainPID ${unit}`);
-  const load = async (text: string, hook?: 'rollback') => {
-    await machine.run(configure(text, false));
-    await activate(service, hook);
-    expect(await machine.run(ask)).toBe(text);
-  };
+describe.each(daemons)(
+  '$service',
+  ({ service, unit, configure, ask, syntaxCheck, cause, reloads, isNew }) => {
+    const mainPid = () => machine.run(`systemctl show --value --property MainPID ${unit}`);
+    const load = async (text: string, hook?: 'rollback') => {
+      await machine.run(configure(text, false));
+      await activate(service, hook);
+      expect(await machine.run(ask)).toBe(text);
+    };
 
-  test.skipIf(isNew)("succeeds with the machine's original files", () => activate(service));
+    test.skipIf(isNew)("succeeds with the machine's original files", () => activate(service));
 
-  test('starts a stopped daemon, and loads a change', async () => {
-    await machine.run(`systemctl disable --now ${unit} || true`);
-    await load('first');
-    const before = await mainPid();
-    await load('second');
-    expect((await mainPid()) === before).toBe(reloads ?? false);
-  });
+    test('starts a stopped daemon, and loads a change', async () => {
+      await machine.run(`systemctl disable --now ${unit} || true`);
+      await load('first');
+      const before = await mainPid();
+      await load('second');
+      expect((await mainPid()) === before).toBe(reloads ?? false);
+    });
 
-  test('fails if the daemon cannot load a change, and then loads the restored files', async () => {
-    await machine.run(configure('broken', true));
-    if (syntaxCheck) await machine.run(syntaxCheck);
-    await expect(activate(service)).rejects.toThrow();
-    if (reloads) expect(await machine.run(ask)).toBe('second');
-    await load('restored', 'rollback');
-  });
+    test('fails if the daemon cannot load a change, and then loads the restored files', async () => {
+      await machine.run(configure('broken', true));
+      if (syntaxCheck) await machine.run(syntaxCheck);
+      const failure = await activate(service).catch((error) => error.stdout + error.stderr);
+      expect(failure).toMatch(cause);
+      if (reloads) expect(await machine.run(ask)).toBe('second');
+      await load('restored', 'rollback');
+    });
 
-  test('fails if a stopped daemon cannot start', async () => {
-    await machine.run(`systemctl stop ${unit}\n${configure('broken', true)}`);
-    await expect(activate(service)).rejects.toThrow();
-    await load('restored', 'rollback');
-  });
+    test('fails if a stopped daemon cannot start', async () => {
+      await machine.run(`systemctl stop ${unit}\n${configure('broken', true)}`);
+      await expect(activate(service)).rejects.toThrow();
+      await load('restored', 'rollback');
+    });
 
-  test('starts a daemon that has reached its start rate limit', async () => {
-    const dropIn = `/run/systemd/system/${unit}.service.d/limit.conf`;
-    await machine.run(write(dropIn, '[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=1'));
-    await machine.run(`systemctl daemon-reload; for i in 1 2 3; do systemctl restart ${unit} || break; done`);
-    await machine.run(`systemctl is-failed ${unit}; ! systemctl start ${unit}`);
-    await load('limited', 'rollback');
-    await machine.run(`rm ${dropIn}; systemctl daemon-reload`);
+    test('starts a daemon that has reached its start rate limit', async () => {
+      const dropIn = `/run/systemd/system/${unit}.service.d/limit.conf`;
+      await machine.run(write(dropIn, '[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=1'));
+      await machine.run(
+        `systemctl daemon-reload; for i in 1 2 3; do systemctl restart ${unit} || break; done`,
+      );
+      await machine.run(`systemctl is-failed ${unit}; ! systemctl start ${unit}`);
+      await load('limited', 'rollback');
+      await machine.run(`rm ${dropIn}; systemctl daemon-reload`);
+    });
+  },
+);
+
+test('the postgresql hook fails if only the key has changed, to one that PostgreSQL cannot read', async () => {
+  await machine.run('chown root /etc/postgresql/site/server.key');
+  await expect(activate('postgresql')).rejects.toMatchObject({
+    stdout: expect.stringContaining('server.key'),
   });
 });
 

@@ -47,6 +47,7 @@ export async function startExample(secrets: Readonly<Record<string, string>>) {
       .replaceAll('192.0.2.', '127.0.0.')
       .replaceAll(/owner: [\w-]+/g, `owner: ${user}`)
       .replace(/user haproxy|runuser -u postgres -- /, '')
+      .replace('postgres:600', `${user}:600`)
       .replace('mkdir -p /run/sshd && sshd -t && ', '')
       .replace('nginx -t', 'nginx -t -e stderr -p "$NODE_ROOT" -c nginx.conf')
       .replace('{ port: 443 }', `{ port: ${ports.www} }`)
