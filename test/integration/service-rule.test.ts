@@ -80,7 +80,8 @@ function expectProblemsToPersist({ machine, earlierProblems }: Step): void {
   const untouched = earlierProblems.filter(
     ({ daemon }) => !machine.calls.some((call) => call.daemon === daemon),
   );
-  expect(machine.problems).toEqual(expect.arrayContaining(untouched));
+  const kinds = (problems: Step['earlierProblems']) => problems.map(({ name, problem }) => [name, problem]);
+  expect(kinds(machine.problems)).toEqual(expect.arrayContaining(kinds(untouched)));
 }
 
 /** The node regains its connection if the site is up, and the hooks that can end the block work. */

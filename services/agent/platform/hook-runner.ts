@@ -1,7 +1,6 @@
 // Performs the steps of a plan on the real machine. Any hook may reboot the machine, or outlive the agent.
 
-import type { Service } from '../../../shared/agent/services/change.js';
-import { stopStep } from '../../../shared/agent/services/plan.js';
+import { type Service, stopHookOf } from '../../../shared/agent/services/change.js';
 import type { StepRunner } from '../../../shared/agent/services/run-plan.js';
 import type { HookStep, Result } from '../../../shared/agent/services/step.js';
 import { sleep } from '../../../shared/async/clock.js';
@@ -77,7 +76,7 @@ export class HookRunner implements StepRunner {
   async stopFormer(service: Service): Promise<void> {
     const { signal, log } = this.#options;
     const hooks = this.#hooksOf(service);
-    const { hook } = stopStep(service);
+    const hook = stopHookOf(service);
     const result = await hooks.run(hook, {}, signal);
     await this.#waitIfShuttingDown();
     if (result.failure === undefined) return;

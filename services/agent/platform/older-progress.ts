@@ -7,8 +7,8 @@ import {
   hasHook,
   owns,
   type Service,
+  stopHookOf,
 } from '../../../shared/agent/services/change.js';
-import { stopStep } from '../../../shared/agent/services/plan.js';
 import type { Result, StepRecord } from '../../../shared/agent/services/step.js';
 import { describeFiles } from './describe-files.js';
 import type { HookRun, Journal, OlderProgress, Transaction } from './journal.js';
@@ -88,7 +88,7 @@ function startedSteps(
     ...stopped.map((service): StepRecord => {
       const problem = journal.unstopped_services?.find(({ name }) => name === service.name);
       const result: Result = problem ? { outcome: 'FAILED', message: problem.message } : succeeded;
-      return { service: service.name, hook: stopStep(service).hook, result };
+      return { service: service.name, hook: stopHookOf(service), result };
     }),
   ];
 }

@@ -152,10 +152,14 @@ export class ServiceRun {
     };
   }
 
-  /** Replaces the problems of the services that the verdict judges. The site receives no hook's output with them. */
-  #settle({ problems, judged }: Verdict, runId: string): void {
+  /** Updates the list of problems. It holds no hook's output, because each check-in can send it to the site. */
+  #settle({ problems, succeeded }: Verdict, runId: string): void {
     const { unstopped_services: earlier = [] } = this.#journal.read();
-    const kept = earlier.filter(({ name }) => !judged.includes(name));
+    const kept = earlier
+      .filter(({ name }) => !succeeded.includes(name))
+      .filter(
+        ({ name, problem }) => !problems.some((each) => each.name === name && each.problem === problem),
+      );
     if (problems.length === 0 && kept.length === earlier.length) return;
     const added = problems.map(({ name, problem, message }) => ({
       name,

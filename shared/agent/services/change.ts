@@ -61,7 +61,7 @@ export type Origin = 'DELIVERED' | 'NEW' | 'MACHINE';
 /** Returns the services whose hooks the change runs: the dropped ones in reverse order, and then the others. */
 export function touchedServices(change: Change): TouchedService[] {
   const dropped = change.before.filter(({ name }) => findService(change.after, name) === undefined);
-  const renamed = dropped.filter((service) => isTakenOver(service, change));
+  const renamed = dropped.filter((service) => isRenamed(service, change));
   const ended = dropped
     .filter((service) => !renamed.includes(service))
     .filter((service) => filesOf(service, change).some(({ isChanged }) => isChanged))
@@ -96,6 +96,11 @@ export function hasHook({ commands }: Service, hook: ServiceHook): boolean {
   return commands[hook] !== undefined;
 }
 
+/** Without `deactivate`, the best that a hook can do is to load the files that are left. */
+export function stopHookOf(service: Service): ServiceHook {
+  return (['deactivate', 'rollback'] as const).find((hook) => hasHook(service, hook)) ?? 'activate';
+}
+
 /** @param path without symbolic links */
 export function owns({ paths }: Service, path: string): boolean {
   return paths.some((directory) => isWithin(path, directory));
@@ -115,12 +120,18 @@ function needsActivation(service: Service, change: Change): boolean {
   return !isDeepStrictEqual(earlier, service) || change.retried.includes(service.name);
 }
 
-/** Returns true if a dropped service keeps a file, and other services gain all its files. That counts as a rename. */
-function isTakenOver(dropped: Service, change: Change): boolean {
+/**
+ * Returns true if other services gain all the files of a dropped one. If a file is also removed, another daemon may have
+ * replaced it in a shared directory, so it counts as renamed only if a successor is stopped by the same command.
+ */
+function isRenamed(dropped: Service, change: Change): boolean {
   const files = filesOf(dropped, change);
+  const successors = change.after.filter((service) => isSuccessor(service, dropped, change));
+  if (!files.every(({ path }) => successors.some((service) => gains(service, path, change)))) return false;
+  const stopCommand = (service: Service) => service.commands[stopHookOf(service)];
   return (
-    files.some(({ isDelivered }) => isDelivered) &&
-    files.every(({ path }) => change.after.some((service) => gains(service, path, change)))
+    files.every(({ isDelivered }) => isDelivered) ||
+    successors.some((service) => stopCommand(service) === stopCommand(dropped))
   );
 }
 

@@ -14,6 +14,7 @@ import {
   hasHook,
   originOf,
   type Service,
+  stopHookOf,
   type TouchedService,
   touchedServices,
 } from './change.js';
@@ -32,12 +33,6 @@ export interface Rollback {
 /** Returns the steps that activate the change, or with `rollback` those that follow the restoring of its files. */
 export function planSteps(change: Change, rollback?: Rollback): Plan {
   return rollback === undefined ? activate(change) : rollBack(change, rollback);
-}
-
-/** Returns the step that stops a service. Without `deactivate`, the best that a hook can do is to load what is left. */
-export function stopStep(service: Service): HookStep {
-  const hooks = ['deactivate', 'rollback'] as const;
-  return { action: 'STOP', service, hook: hooks.find((hook) => hasHook(service, hook)) ?? 'activate' };
 }
 
 /**
@@ -145,6 +140,10 @@ function loadStep(service: Service): HookStep {
 
 function reloadStep(service: Service): HookStep {
   return { action: 'LOAD', service, hook: hasHook(service, 'rollback') ? 'rollback' : 'activate' };
+}
+
+function stopStep(service: Service): HookStep {
+  return { action: 'STOP', service, hook: stopHookOf(service) };
 }
 
 function checkStep(service: Service): HookStep {

@@ -1,7 +1,7 @@
 // Derives from the results of a plan which services may not be in the state that the node's files describe.
 
-import { nodeHooksName, type ServiceProblem } from '../../model/installation.js';
-import { type Change, touchedServices } from './change.js';
+import type { ServiceProblem } from '../../model/installation.js';
+import { type Change, type Service, touchedServices } from './change.js';
 import { type HookResult, lastResults } from './step.js';
 
 export interface Problem {
@@ -13,8 +13,8 @@ export interface Problem {
 
 export interface Verdict {
   readonly problems: readonly Problem[];
-  /** The services whose earlier problems no longer apply. It includes those with a new problem. */
-  readonly judged: readonly string[];
+  /** The services whose hooks have succeeded, which ends their earlier problems. */
+  readonly succeeded: readonly string[];
 }
 
 /** Returns the result that has failed an activation. A service that cannot be stopped does not fail it. */
@@ -25,17 +25,17 @@ export function activationFailureOf(results: readonly HookResult[]): HookResult 
 /** Judges an activation that has not failed. */
 export function judgeActivation(change: Change, results: readonly HookResult[]): Verdict {
   const touched = touchedServices(change).flatMap(({ service, predecessors }) => [service, ...predecessors]);
-  return {
-    problems: problemsOf(results, 'NOT_STOPPED'),
-    judged: [nodeHooksName, ...touched.map(({ name }) => name)],
-  };
+  return verdictOf([change.node, ...touched], problemsOf(results, 'NOT_STOPPED'));
 }
 
 export function judgeRollback(results: readonly HookResult[]): Verdict {
-  return {
-    problems: problemsOf(results, 'NOT_RESTORED'),
-    judged: results.map(({ service }) => service.name),
-  };
+  const services = results.map(({ service }) => service);
+  return verdictOf(services, problemsOf(results, 'NOT_RESTORED'));
+}
+
+function verdictOf(services: readonly Service[], problems: readonly Problem[]): Verdict {
+  const names = services.map(({ name }) => name);
+  return { problems, succeeded: names.filter((name) => !problems.some((each) => each.name === name)) };
 }
 
 /** @param failed the problem of a service whose hook has failed */
