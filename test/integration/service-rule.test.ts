@@ -1,12 +1,18 @@
 // Tests the rule for services as an invariant of the real activation: each service runs with the files that are on disk,
 // or is stopped if the profile has dropped it, or else the node reports it. FC_RUNS and FC_SEED select other cases.
 
+import { execFileSync } from 'node:child_process';
+import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { expect, test, vi } from 'vitest';
-import { contentOf } from '../support/services/model-daemon.js';
-import { type HookCall, ModelMachine } from '../support/services/model-machine.js';
+import { describe, expect, test, vi } from 'vitest';
+import { projectRoot } from '../../cli/files/project-root.js';
+import { readJournal } from '../../services/agent/platform/journal.js';
+import { LinuxPlatform } from '../../services/agent/platform/linux-platform.js';
+import * as invariants from '../support/services/invariants.js';
+import { ModelMachine } from '../support/services/model-machine.js';
 import { edit, type Profile, type Round, type Scenario, scenarios } from '../support/services/scenarios.js';
+import { temporaryDirectory } from '../support/temporary-directory.js';
 
 const kernel = vi.hoisted(() => ({ onChange: () => {}, bootId: 'boot' }));
 
@@ -40,101 +46,32 @@ vi.mock('../../services/agent/platform/facts.js', async (importOriginal) => ({
 // The model's power cut loses no data, so it needs no disk.
 vi.stubEnv('TMPDIR', '/dev/shm');
 
-/** One update, and the state of the machine before it. */
-interface Step {
-  readonly machine: ModelMachine;
-  readonly round: Round;
-  readonly before: Profile;
-  readonly attempted: Profile;
-  readonly wasCurrent: readonly boolean[];
-  readonly earlierProblems: ModelMachine['problems'];
+const runs = Number(process.env.FC_RUNS ?? 20);
+const seed = Number(process.env.FC_SEED ?? 1);
+const timeout = 180_000 + runs * 10_000;
+
+async function playAndCheck(step: invariants.Step): Promise<void> {
+  const uninterrupted = await step.machine.update(step.attempted, step.round);
+  invariants.expectServicesToMatchFiles(step);
+  invariants.expectNoFalseAlarm(step);
+  invariants.expectProblemsToPersist(step);
+  invariants.expectConnection(step);
+  invariants.expectChecksLast(step);
+  invariants.expectEachHookOnce(step, uninterrupted);
+  await invariants.expectFailureToBeReported(step);
 }
 
-function expectServicesToMatchFiles({ machine, before, attempted, wasCurrent }: Step): void {
-  const installed = machine.hasNewFiles ? attempted : before;
-  for (const [index, daemon] of machine.daemons.entries()) {
-    const entry = installed[index];
-    const directory = entry && join(machine.allowed, `${index}${entry.directory}`);
-    if (directory !== undefined) expect(contentOf(directory)).toContain(`conf=${entry?.content}`);
-    if (machine.problems.some((problem) => problem.daemon === index)) continue;
-    const dropped = entry === undefined ? before[index] : undefined;
-    const state = daemon.isRunning ? (daemon.isCurrent ? 'current' : 'stale') : 'stopped';
-    if (entry !== undefined)
-      expect([state, daemon.state.directory], `daemon ${index}`).toEqual(['current', directory]);
-    else if (dropped?.deactivate) expect(state, `dropped daemon ${index}`).toBe('stopped');
-    else if (dropped === undefined && wasCurrent[index]) expect(state, `own daemon ${index}`).toBe('current');
-    else expect(state, `daemon ${index}`).not.toBe('stale');
-  }
-}
-
-/** With working hooks that can stop each service, neither bad content nor an outage nor a killed agent leaves a problem. */
-function expectNoFalseAlarm({ machine, round, before, attempted, earlierProblems }: Step): void {
-  if (round.fault !== undefined || round.crash?.kind === 'POWER_CUT' || earlierProblems.length > 0) return;
-  if ([...before, ...attempted].some((entry) => entry?.deactivate === false)) return;
-  if (machine.daemons.some(({ traits }, index) => traits.isSticky && attempted[index]?.content === 'block'))
-    return;
-  expect(machine.problems).toEqual([]);
-}
-
-function expectProblemsToPersist({ machine, earlierProblems }: Step): void {
-  const untouched = earlierProblems.filter(
-    ({ daemon }) => !machine.calls.some((call) => call.daemon === daemon),
-  );
-  const kinds = (problems: Step['earlierProblems']) => problems.map(({ name, problem }) => [name, problem]);
-  expect(kinds(machine.problems)).toEqual(expect.arrayContaining(kinds(untouched)));
-}
-
-/** The node regains its connection if the site is up, and the hooks that can end the block work. */
-function expectConnection({ machine, round, before, attempted }: Step): void {
-  if (round.fault !== undefined || round.outage !== undefined || round.crash?.kind === 'POWER_CUT') return;
-  const canUnblock = machine.daemons.every(({ traits }, index) => {
-    const entry = attempted[index];
-    return entry?.content !== 'block' || (entry.deactivate && !(traits.isSticky && before[index]));
-  });
-  if (canUnblock) expect(machine.isBlocked).toBe(false);
-}
-
-function expectChecksLast({ machine, attempted }: Step): void {
-  const { calls, hasNewFiles } = machine;
-  const last = calls.findLastIndex(({ hook }) => hook !== 'check');
-  const checked = calls.slice(last + 1).map(({ daemon }) => daemon);
-  const needingCheck = hasNewFiles
-    ? calls.filter(({ daemon, hook }) => hook === 'activate' && attempted[daemon]?.check)
-    : calls.filter(({ hook, hasNewFiles }) => hook === 'check' && !hasNewFiles);
-  expect(checked).toEqual(expect.arrayContaining(needingCheck.map(({ daemon }) => daemon)));
-}
-
-/** A killed agent runs the same hooks as one that keeps running, and repeats only checks. */
-function expectEachHookOnce({ machine, round }: Step, uninterrupted: readonly HookCall[]): void {
-  const others = (calls: readonly HookCall[]) => calls.filter(({ hook }) => hook !== 'check');
-  if (round.crash?.kind === 'KILL') expect(others(machine.calls)).toEqual(others(uninterrupted));
-}
-
-async function expectFailureToBeReported({ machine, earlierProblems }: Step): Promise<void> {
-  const added = machine.problems.filter(
-    ({ run_id }) => !earlierProblems.some((each) => each.run_id === run_id),
-  );
-  expect((await machine.failure()) === undefined).toBe(machine.hasNewFiles);
-  expect(await machine.rollbackFailed()).toBe(added.some(({ problem }) => problem === 'NOT_RESTORED'));
-}
-
-async function play({ daemons, rounds }: Scenario): Promise<void> {
+/** @param playLast replaces the last round */
+async function play({ daemons, rounds }: Scenario, playLast = playAndCheck): Promise<void> {
   const machine = new ModelMachine(daemons, kernel);
   let before: Profile = [];
   try {
     await machine.enrol();
-    for (const round of rounds) {
+    for (const [index, round] of rounds.entries()) {
       const attempted = edit(before, round, daemons);
       const wasCurrent = machine.daemons.map(({ isCurrent }) => isCurrent);
       const step = { machine, round, before, attempted, wasCurrent, earlierProblems: machine.problems };
-      const uninterrupted = await machine.update(attempted, round);
-      expectServicesToMatchFiles(step);
-      expectNoFalseAlarm(step);
-      expectProblemsToPersist(step);
-      expectConnection(step);
-      expectChecksLast(step);
-      expectEachHookOnce(step, uninterrupted);
-      await expectFailureToBeReported(step);
+      await (index === rounds.length - 1 ? playLast : playAndCheck)(step);
       // A node that stays cut off receives no further update.
       if (machine.isBlocked) return;
       if (machine.hasNewFiles) before = attempted;
@@ -144,7 +81,62 @@ async function play({ daemons, rounds }: Scenario): Promise<void> {
   }
 }
 
-test('each service matches the files on disk, or the node reports it', { timeout: 3_600_000 }, async () => {
-  const numRuns = 5 * Number(process.env.FC_RUNS ?? 20);
-  await fc.assert(fc.asyncProperty(scenarios, play), { numRuns, seed: Number(process.env.FC_SEED ?? 1) });
+test('each service matches the files on disk, or the node reports it', { timeout }, async () => {
+  await fc.assert(
+    fc.asyncProperty(scenarios, (scenario) => play(scenario)),
+    { numRuns: 5 * runs, seed },
+  );
+});
+
+/** Needs the git history. */
+describe('the agent changes in the middle of an activation', { timeout }, () => {
+  const lastWithoutPlan = '4fc358ac';
+
+  async function loadOlderPlatform(): Promise<typeof LinuxPlatform> {
+    const root = temporaryDirectory();
+    const paths = ['services/agent', 'shared', 'package.json'];
+    const archive = execFileSync('git', ['archive', lastWithoutPlan, ...paths], { maxBuffer: 2 ** 28 });
+    execFileSync('tar', ['-x', '-C', root], { input: archive });
+    symlinkSync(join(projectRoot(), 'node_modules'), join(root, 'node_modules'));
+    return (await import(join(root, 'services/agent/platform/linux-platform.ts'))).LinuxPlatform;
+  }
+
+  /** The agent is killed in the last round. */
+  async function assertLastRound(playLast: (step: invariants.Step) => Promise<void>): Promise<void> {
+    const property = fc.asyncProperty(scenarios, fc.noBias(fc.nat(999)), ({ daemons, rounds }, at) => {
+      const killed = (round: Round): Round => ({ ...round, crash: { kind: 'KILL', at } });
+      const history = rounds.slice(0, 3).map((round) => ({ ...round, crash: undefined }));
+      return play({ daemons, rounds: history }, (step) => playLast({ ...step, round: killed(step.round) }));
+    });
+    await fc.assert(property, { numRuns: 2 * runs, seed });
+  }
+
+  test('finishes or rolls back what 0.6.0 has begun', async () => {
+    const older = await loadOlderPlatform();
+    await assertLastRound(async (step) => {
+      const { machine } = step;
+      let isUnfinished = false;
+      machine.Platform = older;
+      await machine.update(step.attempted, step.round, () => {
+        const { transaction, restoring, undo_steps: undoSteps } = readJournal(machine.stateDir);
+        isUnfinished = (transaction ?? restoring ?? undoSteps) !== undefined;
+        machine.Platform = LinuxPlatform;
+      });
+      invariants.expectNoRepeatedActivation(step);
+      if (isUnfinished) invariants.expectServicesToMatchFiles(step);
+    });
+  });
+
+  test('0.6.0 reads the journal after a fallback, and continues', async () => {
+    const older = await loadOlderPlatform();
+    await assertLastRound(async (step) => {
+      const { machine } = step;
+      await machine.update(step.attempted, step.round, () => {
+        machine.Platform = older;
+      });
+      invariants.expectNoRepeatedActivation(step);
+      expect((await machine.failure()) === undefined).toBe(machine.hasNewFiles);
+      expect(readJournal(machine.stateDir).transaction).toBeUndefined();
+    });
+  });
 });

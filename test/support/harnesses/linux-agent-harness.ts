@@ -47,6 +47,8 @@ export class LinuxAgentHarness {
   /** If true, the node also reports to {@link registry}, and generates ECDSA keys instead of RSA. */
   hasNodeKey = false;
   readonly registry = new FakeRegistry();
+  /** A test can replace it with the class of another release. */
+  Platform = LinuxPlatform;
   now = Date.now;
   stopping = new AbortController();
   #boot: Boot | undefined;
@@ -80,7 +82,7 @@ export class LinuxAgentHarness {
       hooks: { timeout: 30_000, ...this.hooks },
     };
     const env = { PATH: process.env.PATH, ROOT: this.root, APP: this.allowed };
-    const platform = new LinuxPlatform({
+    const platform = new this.Platform({
       config,
       identity,
       env,

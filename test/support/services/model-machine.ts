@@ -88,8 +88,12 @@ export class ModelMachine extends LinuxAgentHarness {
     await this.boot();
   }
 
-  /** Activates an update with the round's faults. Returns the hooks that it runs if it does not crash. */
-  async update(profile: Profile, round: Round): Promise<HookCall[]> {
+  /**
+   * Activates an update with the round's faults. Returns the hooks that it runs if it does not crash.
+   *
+   * @param afterCrash called before the agent starts again
+   */
+  async update(profile: Profile, round: Round, afterCrash = () => {}): Promise<HookCall[]> {
     this.#round = round;
     this.#version++;
     this.calls = [];
@@ -110,6 +114,7 @@ export class ModelMachine extends LinuxAgentHarness {
     });
     crash();
     await (round.crash.kind === 'KILL' ? this.#finishHook() : this.#cutPower());
+    afterCrash();
     await this.boot();
     return calls;
   }
