@@ -24,6 +24,8 @@ export interface ActivationFailure {
   readonly rollbackFailed?: boolean | undefined;
   /** Undefined for any other failure, such as that of a hook. */
   readonly cause?: ActivationCause | undefined;
+  /** True in a report if the agent knew the value of every secret in its files, and has masked them. */
+  readonly secretsMasked?: boolean | undefined;
 }
 
 export const maxActivationMessageBytes = 2_048;

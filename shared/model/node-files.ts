@@ -2,6 +2,8 @@
 // both apply to them.
 
 import { posix } from 'node:path';
+import type { Secret } from '../trust/secret.js';
+import { secretNamePattern } from './secret-name.js';
 
 /** A regular file to install on a node. */
 export interface NodeFile {
@@ -23,6 +25,24 @@ export type NodeDirectory = Omit<NodeFile, 'content'>;
 export interface SecretUse {
   readonly paths: readonly string[];
   readonly standardFiles: boolean;
+  /** Undefined if the node is not told the values. */
+  readonly values?: readonly NamedSecret[] | undefined;
+}
+
+export interface NamedSecret {
+  readonly name: string;
+  readonly value: Secret;
+}
+
+/** The limits of {@link SecretUse.values}. */
+const maxSecretValues = { count: 256, bytes: 256 * 1_024 };
+
+/** Returns true if the list is within the limits of `configurations` Configure calls. */
+export function fitsSecretLimits(secrets: readonly NamedSecret[], configurations = 1): boolean {
+  if (secrets.length > configurations * maxSecretValues.count) return false;
+  if (secrets.some(({ name }) => !secretNamePattern.test(name))) return false;
+  const bytes = secrets.reduce((sum, { value }) => sum + Buffer.byteLength(value.reveal()), 0);
+  return bytes <= configurations * maxSecretValues.bytes;
 }
 
 /** A broken rule. The description never contains file content. */

@@ -165,7 +165,10 @@ export interface Node {
     | undefined;
   /** How discovery found the node. */
   source: NodeSource;
-  /** Set if the node reports that it rolled back its last configuration. */
+  /**
+   * Set if the node reports that it rolled back its last configuration. Hooks' output can contain secrets, so only a
+   * provisioner's watch receives more than the first line of the message.
+   */
   activationFailure?:
     | ActivationFailure
     | undefined;

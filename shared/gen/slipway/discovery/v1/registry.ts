@@ -231,7 +231,11 @@ export interface ActivationFailure {
    * CUT_OFF if the node could not reconnect after an update. AGENT_UPGRADE_FAILED if the download or the trial of an agent
    * release failed. AGENT_FELL_BACK if the node kept the files, but runs its previous agent. Not set for other failures.
    */
-  cause?: string | undefined;
+  cause?:
+    | string
+    | undefined;
+  /** True if the agent knows the value of every secret in its files, old and new, and has masked them in `message`. */
+  secretsMasked?: boolean | undefined;
 }
 
 function createBaseReportRequest(): ReportRequest {
@@ -953,7 +957,7 @@ export const CheckIn: MessageFns<CheckIn> = {
 };
 
 function createBaseActivationFailure(): ActivationFailure {
-  return { runId: "", message: "", rollbackFailed: undefined, cause: undefined };
+  return { runId: "", message: "", rollbackFailed: undefined, cause: undefined, secretsMasked: undefined };
 }
 
 export const ActivationFailure: MessageFns<ActivationFailure> = {
@@ -969,6 +973,9 @@ export const ActivationFailure: MessageFns<ActivationFailure> = {
     }
     if (message.cause !== undefined) {
       writer.uint32(34).string(message.cause);
+    }
+    if (message.secretsMasked !== undefined) {
+      writer.uint32(40).bool(message.secretsMasked);
     }
     return writer;
   },
@@ -1018,6 +1025,14 @@ export const ActivationFailure: MessageFns<ActivationFailure> = {
             message.cause = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.secretsMasked = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1039,6 +1054,7 @@ export const ActivationFailure: MessageFns<ActivationFailure> = {
     message.message = object.message ?? "";
     message.rollbackFailed = object.rollbackFailed ?? undefined;
     message.cause = object.cause ?? undefined;
+    message.secretsMasked = object.secretsMasked ?? undefined;
     return message;
   },
 };

@@ -236,7 +236,11 @@ export interface Features {
     | boolean
     | undefined;
   /** True if the node keeps its identity when a configuration changes the machine's host name. */
-  keepsIdentity?: boolean | undefined;
+  keepsIdentity?:
+    | boolean
+    | undefined;
+  /** True if the agent implements SecretUse.values. */
+  secretValues?: boolean | undefined;
 }
 
 /** The request for GetJwt. */
@@ -524,6 +528,25 @@ export interface SecretUse {
   standardFiles: boolean;
   /** 32 random bytes. The configuration digest appears in events, and must not let a reader test guesses of a secret. */
   salt: Buffer;
+  /**
+   * The values to mask in the output of every other hook. The digest does not cover them. Sent only with
+   * Features.secret_values, and only if the files and settings contain each value whole, so that the node learns nothing new.
+   */
+  values?: SecretValueList | undefined;
+}
+
+/** All secrets of a configuration: at most 256, with at most 256 KiB of values. The agent ignores a longer list. */
+export interface SecretValueList {
+  /** The secrets, in no particular order. */
+  items: SecretValue[];
+}
+
+/** One secret of a configuration. */
+export interface SecretValue {
+  /** The name, which stays the same when the value is rotated. */
+  name: string;
+  /** The value, as the site has it. */
+  value: string;
 }
 
 /** The directories of a configuration: at most 1,000. */
@@ -918,6 +941,7 @@ function createBaseFeatures(): Features {
     downloads: undefined,
     attributeResets: undefined,
     keepsIdentity: undefined,
+    secretValues: undefined,
   };
 }
 
@@ -976,6 +1000,9 @@ export const Features: MessageFns<Features> = {
     }
     if (message.keepsIdentity !== undefined) {
       writer.uint32(144).bool(message.keepsIdentity);
+    }
+    if (message.secretValues !== undefined) {
+      writer.uint32(152).bool(message.secretValues);
     }
     return writer;
   },
@@ -1137,6 +1164,14 @@ export const Features: MessageFns<Features> = {
             message.keepsIdentity = reader.bool();
             continue;
           }
+          case 19: {
+            if (tag !== 152) {
+              break;
+            }
+
+            message.secretValues = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1172,6 +1207,7 @@ export const Features: MessageFns<Features> = {
     message.downloads = object.downloads ?? undefined;
     message.attributeResets = object.attributeResets ?? undefined;
     message.keepsIdentity = object.keepsIdentity ?? undefined;
+    message.secretValues = object.secretValues ?? undefined;
     return message;
   },
 };
@@ -2644,7 +2680,7 @@ export const ConfigureRequest_OpaPoliciesEntry: MessageFns<ConfigureRequest_OpaP
 };
 
 function createBaseSecretUse(): SecretUse {
-  return { paths: [], standardFiles: false, salt: Buffer.alloc(0) };
+  return { paths: [], standardFiles: false, salt: Buffer.alloc(0), values: undefined };
 }
 
 export const SecretUse: MessageFns<SecretUse> = {
@@ -2657,6 +2693,9 @@ export const SecretUse: MessageFns<SecretUse> = {
     }
     if (message.salt !== undefined && message.salt.length !== 0) {
       writer.uint32(26).bytes(message.salt);
+    }
+    if (message.values !== undefined) {
+      SecretValueList.encode(message.values, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -2698,6 +2737,14 @@ export const SecretUse: MessageFns<SecretUse> = {
             message.salt = Buffer.from(reader.bytes());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.values = SecretValueList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2718,6 +2765,131 @@ export const SecretUse: MessageFns<SecretUse> = {
     message.paths = object.paths?.map((e) => e) || [];
     message.standardFiles = object.standardFiles ?? false;
     message.salt = object.salt ?? Buffer.alloc(0);
+    message.values = (object.values !== undefined && object.values !== null)
+      ? SecretValueList.fromPartial(object.values)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSecretValueList(): SecretValueList {
+  return { items: [] };
+}
+
+export const SecretValueList: MessageFns<SecretValueList> = {
+  encode(message: SecretValueList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items ?? []) {
+      SecretValue.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SecretValueList {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecretValueList();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(SecretValue.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SecretValueList>): SecretValueList {
+    return SecretValueList.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SecretValueList>): SecretValueList {
+    const message = createBaseSecretValueList();
+    message.items = object.items?.map((e) => SecretValue.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseSecretValue(): SecretValue {
+  return { name: "", value: "" };
+}
+
+export const SecretValue: MessageFns<SecretValue> = {
+  encode(message: SecretValue, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== undefined && message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.value !== undefined && message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SecretValue {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSecretValue();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SecretValue>): SecretValue {
+    return SecretValue.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SecretValue>): SecretValue {
+    const message = createBaseSecretValue();
+    message.name = object.name ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };
