@@ -14,6 +14,7 @@ import type { BootCertificate } from './reports/boot-certificate.js';
 import type { Registry } from './reports/report.js';
 import { Reporter } from './reports/reporter.js';
 import { planRenewal, renewalDelayMs, validityOf } from './state/credential-times.js';
+import { reportedFailure } from './state/known-secrets.js';
 import { certificateName, serverTokenFile } from './state/layout.js';
 import type { CaPins, NodeKey } from './state/node-key.js';
 import type { NodeStore } from './state/node-store.js';
@@ -86,7 +87,8 @@ export async function startBoot(
     () => clock.now(),
   );
   if (!provisioning) await addCredentialTimes(store, options);
-  const { configuration, activationFailure } = store.state;
+  const { configuration } = store.state;
+  const activationFailure = reportedFailure(store.state);
   const reportNow = () => reporter?.reportNow();
   const installation =
     !provisioning && configuration && enrolment
@@ -127,7 +129,7 @@ export async function startBoot(
     ...installation?.current,
     ...options.upgradeState?.(),
     ...(options.caTrust?.() ?? { trustedCas: [], caStatement: 0 }),
-    activationFailure: store.state.activationFailure,
+    activationFailure: reportedFailure(store.state),
   });
   const reporter: Reporter | undefined =
     registry &&

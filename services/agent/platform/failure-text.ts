@@ -8,7 +8,7 @@ import type { HookName, HookResult, Hooks } from './hooks.js';
 export const maxMessageBytes = 2_048;
 export const maxSummaryBytes = 512;
 
-/** Returns a summary, followed by the output unless that must stay on the node. */
+/** Returns a summary, followed by the output with its secrets masked, unless the output must stay on the node. */
 export function describeFailure(
   hooks: Hooks,
   hook: HookName,
@@ -26,7 +26,10 @@ export function describeFailure(
           lastBytes(activateOutput, share),
         ];
   const printed = lines.filter((line) => line !== '').join('\n');
-  return printed === '' ? summary : `${summary}\n${hooks.withhold(`${summary}\n${printed}`) ?? printed}`;
+  if (printed === '') return summary;
+  const message = `${summary}\n${printed}`;
+  const note = hooks.withhold(message);
+  return note === undefined ? hooks.mask(message) : `${summary}\n${note}`;
 }
 
 export type Failure = Pick<ActivationFailure, 'message' | 'cause'>;

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { formatDuration } from '../../../shared/config/durations.js';
 import { messageOf } from '../../../shared/errors.js';
+import { maskFailure } from '../../../shared/masking/failure-message.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { OutputFile } from './hook-output.js';
 import { killGroup } from './process-group.js';
@@ -29,6 +30,8 @@ export interface HooksOptions {
   readonly logDirectory: string;
   /** See `withholdOutput`. */
   readonly withhold?: (service: string | undefined, failure: string) => string | undefined;
+  /** Returns the values to mask in a failure. */
+  readonly secretValues?: () => readonly string[];
   readonly env: NodeJS.ProcessEnv;
   /** Default: /bin/sh. */
   readonly spawnHook?: SpawnHook | undefined;
@@ -71,6 +74,11 @@ export class Hooks {
   /** Returns the text to report in place of a failure's output, or undefined if the output may be reported. */
   withhold(failure: string): string | undefined {
     return this.#options.withhold?.(this.#options.service, failure);
+  }
+
+  /** Masks the values of the node's secrets in a failure message. */
+  mask(failure: string): string {
+    return maskFailure(failure, this.#options.secretValues?.() ?? []);
   }
 
   /**

@@ -6,6 +6,7 @@ import { basename, join, resolve } from 'node:path';
 import type { Facts } from '../../../shared/agent/core/inventory.js';
 import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
 import { UpgradeError } from '../../../shared/agent/core/refusal.js';
+import { reviewSecrets } from '../../../shared/agent/state/known-secrets.js';
 import {
   csrFile,
   csrKeyFile,
@@ -104,6 +105,8 @@ export class LinuxPlatform implements Platform {
   readonly #hooks: Hooks;
   /** The site's settings as of the last activation. */
   #managed: ManagedSettings | undefined;
+  /** The store of the current boot. */
+  #store: NodeStore | undefined;
 
   constructor(options: LinuxPlatformOptions) {
     const { config, identity, env, clock, log } = options;
@@ -121,6 +124,7 @@ export class LinuxPlatform implements Platform {
           failure,
           clock.now(),
         ),
+      secretValues: () => this.#store?.state.knownSecrets?.values.map(({ value }) => value.reveal()) ?? [],
       env: { ...hookEnvironment(env), SLIPWAY_IDENTITY: identity, SLIPWAY_CONFIG_DIR: config.config_dir },
       spawnHook: options.spawnHook,
       clock,
@@ -266,6 +270,8 @@ export class LinuxPlatform implements Platform {
     if (isTrial) await this.#dropAwaitingActivation(store);
     this.#hashes.clear();
     await this.#discardOtherIdentity(store);
+    this.#store = store;
+    await this.#reviewSecrets(store);
     // If an upgrade replaced the agent itself, its own version is the one to report from now on.
     await store.save((state) =>
       state.release === productVersion() ? { ...state, release: undefined } : state,
@@ -293,6 +299,7 @@ export class LinuxPlatform implements Platform {
     const run = () => new Activation(store, options).run();
     await (readNames ? recordingNames(config.state_dir, store.state, readNames, run) : run());
     this.#managed = management && readJournal(config.state_dir).managed;
+    await this.#reviewSecrets(store);
     await this.#reportFallback(store);
     return store.state.configuration?.status !== 'INSTALLED';
   }
@@ -320,6 +327,14 @@ export class LinuxPlatform implements Platform {
       ...state,
       activationFailure: { runId: configurationIdOf(configuration), message, cause: 'AGENT_FELL_BACK' },
     }));
+  }
+
+  async #reviewSecrets(store: NodeStore): Promise<void> {
+    const { secret_paths: installed = [], new_secret_paths: attempted = [] } = readJournal(
+      this.#options.config.state_dir,
+    );
+    // The agent must also start on a full disk. The next start tries again.
+    await store.save((state) => reviewSecrets(state, [...installed, ...attempted])).catch(() => {});
   }
 
   /** Merges each service's paths from its local, installed and latest definitions. It may read a secret below any of them. */

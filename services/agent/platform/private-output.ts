@@ -6,6 +6,7 @@ import { messageOf } from '../../../shared/errors.js';
 import { replaceFileSync } from '../../../shared/files/replace-file.js';
 import { withRegularFile } from '../../../shared/files/safe-fs.js';
 import { readOrEmpty, readTextFile } from '../../../shared/files/text-file.js';
+import { withheldPrefix } from '../../../shared/masking/failure-message.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { lastBytes } from '../../../shared/text.js';
 import { readJournal } from './journal.js';
@@ -55,9 +56,9 @@ export function withholdOutput(
     const advice = managedIdentity
       ? `. An admin can read it with "slipway hook-output ${managedIdentity}"`
       : '';
-    return `The output may contain a secret, so it stays on the node, in ${path}${advice}`;
+    return `${withheldPrefix}, so it stays on the node, in ${path}${advice}`;
   } catch (error) {
-    return `The output may contain a secret, and cannot be saved in ${path}: ${messageOf(error)}`;
+    return `${withheldPrefix}, and cannot be saved in ${path}: ${messageOf(error)}`;
   }
 }
 

@@ -7,10 +7,13 @@ import {
   type GetRunStatusResponse,
   type IdentifyResponse,
   RunStage,
+  type SecretUse as WireSecretUse,
 } from '../../gen/slipway/node/v1/node.js';
 import { fromWireCredentialList, toWireInstallation } from '../../grpc/installation.js';
 import { fromDuration, toTimestamp } from '../../grpc/time.js';
+import { fitsSecretLimits, type SecretUse } from '../../model/node-files.js';
 import { configurationDigest } from '../../trust/digest.js';
+import { Secret } from '../../trust/secret.js';
 import type { Configuration } from '../core/configuration.js';
 import { fixedFeatures, type Inventory } from '../core/inventory.js';
 import type { CsrSubject } from '../core/own-keys.js';
@@ -34,7 +37,7 @@ export function toConfiguration(request: ConfigureRequest): Configuration {
     directories: (request.directories?.items ?? []).map((each) => ({ ...each, mode: each.mode })),
     tlsKey: request.tlsKey && { ...request.tlsKey, mode: request.tlsKey.mode },
     namedKeys: request.namedKeys?.items.map((file) => ({ ...file, mode: file.mode })),
-    secrets: request.secrets,
+    secrets: request.secrets && toSecretUse(request.secrets),
     credentialsValidForMs: request.credentialsValidFor && fromDuration(request.credentialsValidFor),
     credentials: fromWireCredentialList(request.credentials),
     keepOriginals: request.keepOriginals || undefined,
@@ -42,6 +45,11 @@ export function toConfiguration(request: ConfigureRequest): Configuration {
     managedJson: request.managedJson,
     reconnectTimeoutMs: request.reconnectTimeout && fromDuration(request.reconnectTimeout),
   };
+}
+
+function toSecretUse({ paths, standardFiles, values }: WireSecretUse): SecretUse {
+  const secrets = values?.items.map(({ name, value }) => ({ name, value: new Secret(value) }));
+  return { paths, standardFiles, values: secrets && fitsSecretLimits(secrets) ? secrets : undefined };
 }
 
 export function toSubject(request: GenerateCsrRequest): CsrSubject {

@@ -10,6 +10,7 @@ import { planRenewal, validityOf } from '../state/credential-times.js';
 import type { FileContent } from '../state/files.js';
 import { keyFilesOf, type OwnKeys } from '../state/key-files.js';
 import { grantsOfToken } from '../state/keys.js';
+import { rememberSecrets } from '../state/known-secrets.js';
 import { managedSettingsSchema } from '../state/managed-settings.js';
 import type { CredentialFile } from '../state/node-state.js';
 import {
@@ -124,7 +125,8 @@ export class ConfigurationCommitter {
         credentialFiles,
         credentials: this.#credentialTimes(configuration),
       };
-      return admission.siteLock.applyTo(commitConfiguration(state, runId, next, clock.now()));
+      const informed = rememberSecrets(state, runId, configuration.secrets);
+      return admission.siteLock.applyTo(commitConfiguration(informed, runId, next, clock.now()));
     };
     await store.saveWithFiles(files, commit, guard);
     onCommitted();
@@ -201,7 +203,8 @@ export class ConfigurationCommitter {
         credentials,
         credentialFiles,
       };
-      return commitUpdate(state, next, clock.now());
+      const informed = isRenewal ? state : rememberSecrets(state, runId, configuration.secrets);
+      return commitUpdate(informed, next, clock.now());
     };
     await store.saveWithFiles([...files, ...keys], commit, guard);
     this.#options.onCommitted();

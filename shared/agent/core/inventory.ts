@@ -36,6 +36,7 @@ export const fixedFeatures = {
   originals: true,
   namedCertificates: true,
   secrets: true,
+  secretValues: true,
   reconnectCheck: true,
   attributeResets: true,
   keepsIdentity: true,

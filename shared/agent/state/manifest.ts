@@ -4,8 +4,9 @@ import { z } from 'zod';
 import { activationCauseSchema } from '../../model/activation-failure.js';
 import { parseIdentity, parseRunId } from '../../model/identity.js';
 import { credentialKinds } from '../../model/installation.js';
+import { Secret } from '../../trust/secret.js';
 import { storedSettingsSchema } from './managed-settings.js';
-import type { CommittedConfiguration, NodeState, StoredLockHolder } from './node-state.js';
+import type { CommittedConfiguration, KnownSecrets, NodeState, StoredLockHolder } from './node-state.js';
 
 /** The manifest is corrupt or has an unknown format. */
 class ManifestError extends Error {
@@ -106,6 +107,14 @@ const schema = z.object({
       cause: activationCauseSchema,
     })
     .optional(),
+  // An older version deletes the values when it next writes the manifest.
+  known_secrets: z
+    .object({
+      values: z.array(z.object({ name: z.string(), value: z.string() })),
+      is_complete: z.boolean(),
+      latest: z.object({ run_id: runId, names: z.array(z.string()).readonly().optional() }).optional(),
+    })
+    .optional(),
   runs: z.array(
     z.object({
       run_id: runId,
@@ -148,6 +157,7 @@ export function encodeManifest(state: NodeState): string {
       rollback_failed: failure.rollbackFailed,
       cause: failure.cause,
     },
+    known_secrets: state.knownSecrets && encodeKnownSecrets(state.knownSecrets),
     runs: state.runs.map((run) => ({
       run_id: run.runId,
       stage: run.stage,
@@ -183,6 +193,7 @@ export function decodeManifest(text: string): NodeState {
       rollbackFailed: failure.rollback_failed,
       cause: failure.cause,
     },
+    knownSecrets: manifest.known_secrets && decodeKnownSecrets(manifest.known_secrets),
     runs: runs.map((run) => ({
       runId: run.run_id,
       stage: run.stage,
@@ -241,6 +252,24 @@ function decodeConfiguration(configuration: z.output<typeof configurationSchema>
       ...file,
       issuedAt: issued_at,
     })),
+  };
+}
+
+type StoredSecrets = NonNullable<z.output<typeof schema>['known_secrets']>;
+
+function encodeKnownSecrets({ values, isComplete, latest }: KnownSecrets): StoredSecrets {
+  return {
+    values: values.map(({ name, value }) => ({ name, value: value.reveal() })),
+    is_complete: isComplete,
+    latest: latest && { run_id: latest.runId, names: latest.names },
+  };
+}
+
+function decodeKnownSecrets({ values, is_complete: isComplete, latest }: StoredSecrets): KnownSecrets {
+  return {
+    values: values.map(({ name, value }) => ({ name, value: new Secret(value) })),
+    isComplete,
+    latest: latest && { runId: latest.run_id, names: latest.names },
   };
 }
 

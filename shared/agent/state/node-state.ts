@@ -4,6 +4,7 @@
 import type { ActivationFailure } from '../../model/activation-failure.js';
 import type { Identity, RunId } from '../../model/identity.js';
 import type { Credential, NamedCertificate } from '../../model/installation.js';
+import type { NamedSecret } from '../../model/node-files.js';
 import type { DirectoryPlan } from './files.js';
 import type { ManagedSettings } from './managed-settings.js';
 
@@ -127,6 +128,18 @@ export interface NodeState {
   readonly runs: readonly RunRecord[];
   /** Kept until the next configuration is committed. */
   readonly activationFailure?: ActivationFailure | undefined;
+  /** Undefined if the node has no secrets. */
+  readonly knownSecrets?: KnownSecrets | undefined;
+}
+
+/** The values that the agent masks in its hooks' output. known-secrets.ts has the rules. */
+export interface KnownSecrets {
+  /** Newest first. */
+  readonly values: readonly NamedSecret[];
+  /** False if a file may hold a secret whose value is not among them. */
+  readonly isComplete: boolean;
+  /** The run of the last configuration, with the names of its secrets if it listed their values. */
+  readonly latest?: { readonly runId: RunId; readonly names?: readonly string[] | undefined } | undefined;
 }
 
 const maxRunRecords = 16;

@@ -1,0 +1,64 @@
+// Tracks the values of the secrets that a node has received, so that the agent can mask them in its hooks' output.
+//
+// Each configuration adds its values, because a rollback brings the old files back after the hooks have seen the new ones.
+// Once a configuration is installed and no other file holds a secret, the agent deletes the secrets that this configuration
+// lacks. It keeps a few earlier values of the others, which a daemon or its log may still have after a rotation.
+
+import type { ActivationFailure } from '../../model/activation-failure.js';
+import type { RunId } from '../../model/identity.js';
+import { fitsSecretLimits, type NamedSecret, type SecretUse } from '../../model/node-files.js';
+import { configurationIdOf, type NodeState } from './node-state.js';
+
+const valuesPerName = 4;
+/** The agent keeps as many values as this number of the largest configurations have. */
+const maxConfigurations = 8;
+
+/** Adds the secrets of a configuration that is being committed. */
+export function rememberSecrets(state: NodeState, runId: RunId, use: SecretUse | undefined): NodeState {
+  if (use === undefined && state.knownSecrets === undefined) return state;
+  const known = state.knownSecrets ?? { values: [], isComplete: !state.configuration?.secretPaths?.length };
+  const sent = use === undefined ? [] : use.values;
+  const earlier = known.values.filter((each) => !sent?.some((other) => isSame(each, other)));
+  const all = [...(sent ?? []), ...earlier];
+  const values = [...all];
+  while (!fitsSecretLimits(values, maxConfigurations)) values.pop();
+  const isComplete = known.isComplete && sent !== undefined && values.length === all.length;
+  const latest = { runId, names: sent?.map(({ name }) => name) };
+  return { ...state, knownSecrets: { values, isComplete, latest } };
+}
+
+/**
+ * Notes the secrets that an older agent has installed without their values, and deletes the values that are obsolete.
+ *
+ * @param paths the files that hold a secret, or did so in the latest activation
+ * @returns the same object if nothing changes
+ */
+export function reviewSecrets(state: NodeState, paths: readonly string[]): NodeState {
+  const { knownSecrets: known, configuration, pending } = state;
+  if (known === undefined) {
+    const hasSecrets = paths.length > 0 || [configuration, pending].some((each) => each?.secretPaths?.length);
+    return hasSecrets ? { ...state, knownSecrets: { values: [], isComplete: false } } : state;
+  }
+  if (configuration?.status !== 'INSTALLED' || configurationIdOf(configuration) !== known.latest?.runId)
+    return state;
+  if (!paths.every((path) => configuration.secretPaths?.includes(path))) return state;
+  const { names } = known.latest;
+  if (names?.length === 0 && paths.length === 0) return { ...state, knownSecrets: undefined };
+  const values = (names ?? []).flatMap((name) =>
+    known.values.filter((each) => each.name === name).slice(0, valuesPerName),
+  );
+  return { ...state, knownSecrets: { values, isComplete: names !== undefined } };
+}
+
+/** Returns the node's activation failure as it is reported. */
+export function reportedFailure({
+  activationFailure,
+  knownSecrets,
+}: NodeState): ActivationFailure | undefined {
+  if (activationFailure === undefined || !knownSecrets?.isComplete) return activationFailure;
+  return { ...activationFailure, secretsMasked: true };
+}
+
+function isSame(a: NamedSecret, b: NamedSecret): boolean {
+  return a.name === b.name && a.value.reveal() === b.value.reveal();
+}
