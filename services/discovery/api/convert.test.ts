@@ -8,6 +8,10 @@ it('encodes an event into its own buffer, so that caching it retains no other me
     announcement(new RegistryHarness().unreachableBoot('a'), 'STARTUP'),
     1_700_000_000_000,
   );
-  const bytes = encodeEvent('epoch', 1, { type: 'STARTUP', time: 1_700_000_000_000, node });
+  const bytes = encodeEvent({ epoch: 'epoch', audience: 'PROVISIONER' }, 1, {
+    type: 'STARTUP',
+    time: 1_700_000_000_000,
+    node,
+  });
   expect(bytes.buffer.byteLength).toBe(bytes.length);
 });

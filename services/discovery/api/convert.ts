@@ -11,6 +11,7 @@ import {
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { toWireCheckIn } from '../../../shared/grpc/installation.js';
 import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { summaryOf } from '../../../shared/masking/failure-message.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { Node } from '../model/node.js';
 import type { NodeEvent } from '../model/node-event.js';
@@ -19,9 +20,20 @@ import { everyNode, type NodeFilter, newFilter } from '../watch/filter.js';
 
 const emptyBuffer = Buffer.alloc(0);
 
+/** Hooks' output can contain secrets, which discovery cannot mask. Only a provisioner, which can, receives it. */
+export type Audience = 'PROVISIONER' | 'OTHER';
+
+/** The properties that all events of one stream share. */
+export interface EventStream {
+  readonly epoch: string;
+  /** The start of the epoch, in Unix milliseconds. */
+  readonly startedAt?: number;
+  readonly audience: Audience;
+}
+
 /** Converts a node to its protobuf form. */
-export function wireNode(node: Node): WireNode {
-  const { checkIn } = node;
+export function wireNode(node: Node, audience: Audience = 'OTHER'): WireNode {
+  const { checkIn, activationFailure: failure } = node;
   return {
     identity: node.identity,
     address: node.address,
@@ -34,7 +46,8 @@ export function wireNode(node: Node): WireNode {
     firstSeen: toTimestamp(node.firstSeen),
     lastSeen: toTimestamp(node.lastSeen),
     source: NodeSource[node.source],
-    activationFailure: node.activationFailure,
+    activationFailure:
+      failure && audience === 'OTHER' ? { ...failure, message: summaryOf(failure.message) } : failure,
     nodeKey: node.nodeKey,
     enrolled: node.enrolled || undefined,
     checkIn: checkIn && toWireCheckIn(checkIn),
@@ -45,14 +58,18 @@ export function wireNode(node: Node): WireNode {
   };
 }
 
-function wireEvent(epoch: string, revision: number, event: NodeEvent, startedAt?: number): WireEvent {
+function wireEvent(
+  { epoch, startedAt, audience }: EventStream,
+  revision: number,
+  event: NodeEvent,
+): WireEvent {
   const provisioned = event.type === 'PROVISIONED' || event.type === 'CHECKED_IN' ? event : undefined;
   return {
     epoch,
     revision: BigInt(revision),
     time: toTimestamp(event.time),
     type: NodeEventType[event.type],
-    node: wireNode(event.node),
+    node: wireNode(event.node, audience),
     runId: provisioned?.runId ?? '',
     configurationDigest: bytes(provisioned?.configurationDigest ?? ''),
     newcomer: event.type === 'CONFLICT' ? wireNode(event.newcomer) : undefined,
@@ -61,8 +78,8 @@ function wireEvent(epoch: string, revision: number, event: NodeEvent, startedAt?
 }
 
 /** Serialises an event as a WatchNodesResponse. */
-export function encodeEvent(epoch: string, revision: number, event: NodeEvent, startedAt?: number): Buffer {
-  return encodeMessage({ $case: 'event', value: wireEvent(epoch, revision, event, startedAt) });
+export function encodeEvent(stream: EventStream, revision: number, event: NodeEvent): Buffer {
+  return encodeMessage({ $case: 'event', value: wireEvent(stream, revision, event) });
 }
 
 /** Serialises the WatchNodesResponse that marks a watch as complete up to `position`. */

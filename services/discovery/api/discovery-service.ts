@@ -20,6 +20,7 @@ import {
   pageSizeOf,
   pageSizeProblem,
 } from '../../../shared/grpc/pages.js';
+import type { Authenticator } from '../../../shared/grpc/server/access.js';
 import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
 import { type AcknowledgedCheckIn, maxAcknowledgedCheckIns } from '../../../shared/model/check-in.js';
 import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
@@ -46,6 +47,8 @@ export interface DiscoveryServiceOptions {
   readonly events: EventLog;
   readonly cycles: Cycles;
   readonly intervalMs: number;
+  /** Undefined without TLS, in which case every caller has every role. */
+  readonly authenticator?: Authenticator | undefined;
 }
 
 /** The service definition, with WatchNodes taking serialised messages so that watchers can share one encoding. */
@@ -56,11 +59,15 @@ export const discoveryServiceDefinition = {
 
 /** Creates the handlers for {@link discoveryServiceDefinition}. */
 export function discoveryService(options: DiscoveryServiceOptions) {
-  const { log, events, cycles } = options;
-  const encoded = new EncodedEvents(events.epoch, options.clock.now());
+  const { log, events, cycles, authenticator } = options;
+  const stream = { epoch: events.epoch, startedAt: options.clock.now() };
+  const forProvisioners = new EncodedEvents({ ...stream, audience: 'PROVISIONER' });
+  const forOthers = new EncodedEvents({ ...stream, audience: 'OTHER' });
   const slicer = new TimeSlicer(options.clock);
   return {
-    watchNodes: serverStream<WatchNodesRequest, Buffer>(log, async (request, { signal }, write) => {
+    watchNodes: serverStream<WatchNodesRequest, Buffer>(log, async (request, { auth, signal }, write) => {
+      const isProvisioner = authenticator?.rolesOf(auth).has('provisioner') ?? true;
+      const encoded = isProvisioner ? forProvisioners : forOthers;
       try {
         await watchNodes(options, encoded, request, signal, write);
       } catch (error) {

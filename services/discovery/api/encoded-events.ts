@@ -1,26 +1,23 @@
 // Caches the serialised form of recent events, so that each is encoded once for all watchers.
 
 import type { NodeEvent } from '../model/node-event.js';
-import { encodeEvent } from './convert.js';
+import { type EventStream, encodeEvent } from './convert.js';
 
 /** A watcher that is further behind than this encodes its own events. */
 const cacheSize = 4096;
 
-/** Holds the events of one epoch, keyed by revision. */
+/** Holds the events of one epoch for one audience, keyed by revision. */
 export class EncodedEvents {
-  readonly #epoch: string;
-  readonly #startedAt: number;
+  readonly #stream: EventStream;
   readonly #slots: { readonly revision: number; readonly bytes: Buffer }[] = [];
 
-  /** @param startedAt the start of the epoch, in Unix milliseconds */
-  constructor(epoch: string, startedAt: number) {
-    this.#epoch = epoch;
-    this.#startedAt = startedAt;
+  constructor(stream: EventStream) {
+    this.#stream = stream;
   }
 
   /** Like {@link get}, but bypasses the cache, because the events of a snapshot share one revision. */
   encode(revision: number, event: NodeEvent): Buffer {
-    return encodeEvent(this.#epoch, revision, event, this.#startedAt);
+    return encodeEvent(this.#stream, revision, event);
   }
 
   /** Returns the event as a serialised WatchNodesResponse. */

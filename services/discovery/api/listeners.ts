@@ -122,6 +122,7 @@ export class Listeners {
       events,
       cycles,
       intervalMs: interval,
+      authenticator: this.#tls?.authenticator,
     });
     const reports: RegistryServiceOptions = {
       intake,

@@ -148,6 +148,7 @@ const activationFailureSchema = z.object({
   }),
   rollbackFailed: z.boolean().optional(),
   cause: activationCauseSchema,
+  secretsMasked: z.boolean().optional(),
 });
 
 const optionalRunId = parsedBy(z.string(), 'a UUID or an empty string', (text) =>

@@ -63,5 +63,5 @@ export function connectDiscovery(
 function encode({ epoch, intervalMs }: SimulatedDiscovery, item: WatchItem): Buffer {
   return item.kind === 'SYNCED'
     ? encodeSynced({ epoch, revision: item.revision }, intervalMs)
-    : encodeEvent(epoch, item.revision, item.event);
+    : encodeEvent({ epoch, audience: 'PROVISIONER' }, item.revision, item.event);
 }
