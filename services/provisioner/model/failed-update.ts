@@ -1,5 +1,6 @@
 // Finds in a node's record the update that has failed, and whether the node ever answered it.
 
+import { type ActivationFailure, activationReason } from '../../../shared/model/activation-failure.js';
 import { findCause, isWithdrawn } from '../../../shared/model/causes.js';
 import type { NodeRecord, RecordedUpdate } from './node-record.js';
 
@@ -37,3 +38,12 @@ export function hasUncertainFiles(record: NodeRecord): boolean {
 
 export const uncertainFilesMessage =
   'the node has not answered an update, so it may have the old or the new files';
+
+/** Returns the update or renewal that a reported failure ends. Returns undefined for the repeats in later reports. */
+export function failedUpdateOf(
+  { update, renewal }: NodeRecord,
+  failure: ActivationFailure,
+): RecordedUpdate | undefined {
+  const run = [update, renewal].find((each) => each?.runId === failure.runId);
+  return run?.state === 'CONFIRMED' || run?.reason === activationReason(failure.cause) ? undefined : run;
+}

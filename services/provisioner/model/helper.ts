@@ -2,7 +2,7 @@
 
 import type { Architecture, ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
 import type { Identity } from '../../../shared/model/identity.js';
-import type { NodeDirectory, NodeFile, SecretUse } from '../../../shared/model/node-files.js';
+import type { NamedSecret, NodeDirectory, NodeFile, SecretUse } from '../../../shared/model/node-files.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { ServerPermissions } from '../../../shared/trust/server-token.js';
 import type { CertificateRequest } from './certificate-request.js';
@@ -97,6 +97,8 @@ export interface HelperReply {
   readonly secrets?: SecretUse;
   /** Set with `secrets`: those that the templates have evaluated for this node. */
   readonly secretNames?: readonly string[];
+  /** Set with `secrets`: the values of those, sorted by name. */
+  readonly secretValues?: readonly NamedSecret[];
   /** At most 24 h; undefined if the helper did not set it. */
   readonly retryAfterMs: number | undefined;
   /** Claims for the node's server token, if the helper returned any. */

@@ -27,6 +27,7 @@ export interface NodeFeatures {
   readonly originals?: boolean | undefined;
   readonly namedCertificates?: boolean | undefined;
   readonly secrets?: boolean | undefined;
+  readonly secretValues?: boolean | undefined;
   readonly managed?: boolean | undefined;
   readonly reconnectCheck?: boolean | undefined;
   readonly attributeResets?: boolean | undefined;

@@ -6,6 +6,7 @@ import type { CredentialList } from '../../../shared/model/installation.js';
 import type { IssuedCertificates } from '../model/certificate-request.js';
 import type { Configuration } from '../model/configuration.js';
 import type { HelperReply } from '../model/helper.js';
+import { valuesForAgent } from './secret-values.js';
 
 /** The server token and encrypted key issued to a node. */
 export interface IssuedCredentials {
@@ -39,6 +40,8 @@ export interface ConfigurationInput {
   /** The time until the first credential expires. */
   readonly validForMs?: number | undefined;
   readonly credentialList?: CredentialList | undefined;
+  /** True if the agent masks the values that it is sent. */
+  readonly masksSecrets?: boolean | undefined;
   readonly keepOriginals?: boolean | undefined;
   readonly resetAttributes?: boolean | undefined;
   readonly reconnectTimeoutMs?: number | undefined;
@@ -49,6 +52,7 @@ const nothing = Buffer.alloc(0);
 /** Builds the Configure payload without validating it. */
 export function configurationFrom(input: ConfigurationInput): Configuration {
   const { reply, credentials, certificates, csrSslDir, keyDirectory } = input;
+  const values = input.masksSecrets ? valuesForAgent(reply) : undefined;
   return {
     configurationJson: encodeStrings(reply.configuration),
     keyPem: credentials?.key?.pem ?? '',
@@ -64,7 +68,7 @@ export function configurationFrom(input: ConfigurationInput): Configuration {
     directories: reply.directories,
     ...(certificates?.tlsKey && { tlsKey: certificates.tlsKey }),
     ...(certificates?.namedKeys && { namedKeys: certificates.namedKeys }),
-    ...(reply.secrets && { secrets: { ...reply.secrets, salt: randomBytes(32) } }),
+    ...(reply.secrets && { secrets: { ...reply.secrets, ...(values && { values }), salt: randomBytes(32) } }),
     ...(reply.managed && { managedJson: JSON.stringify(reply.managed) }),
     ...(input.keepOriginals && { keepOriginals: true }),
     ...(input.resetAttributes && { resetAttributes: true }),

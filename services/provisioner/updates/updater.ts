@@ -15,6 +15,7 @@ import type { NodeRecords } from '../history/records/node-records.js';
 import { awaitsProof, yieldsToRenewals } from '../model/agent-upgrade.js';
 import type { Binding } from '../model/binding.js';
 import type { UpdateRequest } from '../model/event.js';
+import { failedUpdateOf } from '../model/failed-update.js';
 import type { HostEvent, ProvisionedEvent, SightedNode } from '../model/node-event.js';
 import type { NodeRecord, RecordedUpdate } from '../model/node-record.js';
 import { installedRun, isOpen } from '../model/node-record.js';
@@ -260,13 +261,12 @@ export class Updater {
     this.#done.set(worker, done);
   }
 
-  #noteRollback({ identity, update, renewal }: NodeRecord, event: ProvisionedEvent): void {
+  #noteRollback(record: NodeRecord, event: ProvisionedEvent): void {
+    const { identity, renewal } = record;
     const { updateFailure: failure } = event;
-    const run = [update, renewal].find((each) => each?.runId === failure?.runId);
+    const run = failure && failedUpdateOf(record, failure);
     if (failure === undefined || run === undefined) return;
     const reason = activationReason(failure.cause);
-    // Every later report repeats the failure.
-    if (run.state === 'CONFIRMED' || run.reason === reason) return;
     const { sightings, reconnectTimeoutMs, events } = this.#options;
     const { runId, cause, message } = attributeToOutage(
       failure,

@@ -3,6 +3,7 @@
 import { isMap } from '../../../../shared/config/freeze.js';
 import { matchesNamePattern } from '../../../../shared/model/name-pattern.js';
 import { maxFilesBytes } from '../../../../shared/model/node-files.js';
+import { Secret } from '../../../../shared/trust/secret.js';
 import { claimAt, flattenConditions, lookUp } from '../../model/claim-conditions.js';
 import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.js';
 import type { Inventory } from '../../model/inventory.js';
@@ -128,6 +129,10 @@ export function evaluateProfiles(
     const secrets = (paths.length > 0 || standardFiles) && {
       secrets: { paths, standardFiles },
       secretNames: [...shared.usedSecrets],
+      secretValues: [...shared.usedSecrets].sort().flatMap((each) => {
+        const value = shared.secrets.get(each);
+        return value instanceof Secret ? { name: each, value } : [];
+      }),
     };
     return { reply: { ...reply, ...source, ...secrets }, text };
   } catch (cause) {

@@ -2,6 +2,7 @@
 // must end.
 
 import type { Timer } from '../../../../shared/async/clock.js';
+import { maskFailure } from '../../../../shared/masking/failure-message.js';
 import type { StepName } from '../../model/event.js';
 import { type CallFailure, type CallLimits, NodeCallError } from '../../model/node-agent.js';
 import type { NodeRpc } from '../../transport/node-client/node-client.js';
@@ -76,7 +77,7 @@ async function send<T>(
     progress.waitForReply(limits.timeoutMs, rpc);
     return { kind: 'REPLY', value: await call(limits) };
   } catch (error) {
-    if (error instanceof NodeCallError) return { kind: 'FAILED', failure: error.failure };
+    if (error instanceof NodeCallError) return { kind: 'FAILED', failure: masked(run, error.failure) };
     if (!aborter.signal.aborted) throw error;
     return shouldAbort() ? { kind: 'ABORTED' } : { kind: 'FAILED', failure: shutdownTimeout };
   } finally {
@@ -84,6 +85,13 @@ async function send<T>(
     unsubscribe();
     deadlineTimer?.cancel();
   }
+}
+
+/** A node's refusal could quote the configuration, or the output of its upgrade hook. */
+function masked({ reply }: RunContext, failure: CallFailure): CallFailure {
+  if (failure.kind !== 'STATUS' || reply?.secretValues === undefined) return failure;
+  const values = reply.secretValues.map(({ value }) => value.reveal());
+  return { ...failure, message: maskFailure(failure.message, values) };
 }
 
 const shutdownTimeout: CallFailure = {

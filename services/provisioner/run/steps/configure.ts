@@ -32,6 +32,7 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
     validForMs:
       run.node?.features.updates && expiresAt ? Math.max(0, expiresAt - run.clock.now()) : undefined,
     credentialList: run.node?.features.installation ? run.credentialList : undefined,
+    masksSecrets: run.node?.features.secretValues,
     keepOriginals: run.node?.features.originals && run.settings.keepOriginals,
     // A helper's contract is that an omitted attribute keeps its value.
     resetAttributes: run.node?.features.attributeResets && reply.profile !== undefined,

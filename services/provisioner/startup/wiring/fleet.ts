@@ -4,6 +4,7 @@ import { BackoffRetries } from '../../changes/backoff-retries.js';
 import { Fitness } from '../../cluster/fitness.js';
 import { FleetWork } from '../../cluster/fleet-work.js';
 import { Fleet } from '../../fleet/fleet.js';
+import { FailureMasker } from '../../fleet/intake/failure-masker.js';
 import { Intake, type IntakeOptions } from '../../fleet/intake/intake.js';
 import { Reports } from '../../fleet/intake/reports.js';
 import { OperatorPause } from '../../fleet/pause.js';
@@ -60,13 +61,13 @@ export function createFleet(
 }
 
 export function createIntake(
-  { records, recordedEvents, events, clock, log }: Base,
+  { records, recordedEvents, profiles, events, clock, log }: Base,
   { dial, timeouts, idleStreams, nodeKeys }: Network,
-  { confirmations, owns }: Runs,
+  { confirmations, deliveries, owns }: Runs,
   fleet: Fleet,
   readmission: Readmission,
   followers: NonNullable<IntakeOptions['followers']>,
-): { readonly reports: Reports; readonly intake: Intake } {
+): { readonly reports: Reports; readonly intake: FailureMasker } {
   const reports = new Reports({
     confirmations,
     recordOf: records.get,
@@ -94,7 +95,17 @@ export function createIntake(
     clock,
     log,
   });
-  return { reports, intake };
+  const masker = new FailureMasker({
+    intake,
+    recordOf: records.get,
+    secretsOf: deliveries.isEnabled
+      ? (record, runId) => deliveries.secretsOf(record, runId, profiles?.current)
+      : undefined,
+    owns,
+    clock,
+    log,
+  });
+  return { reports, intake: masker };
 }
 
 export function createPause(
@@ -126,7 +137,7 @@ export function createWork(
   { confirmations, breaker }: Runs,
   parts: {
     readonly fleet: Fleet;
-    readonly intake: Intake;
+    readonly intake: FailureMasker;
     readonly updater: Updater;
     readonly pause: OperatorPause;
     readonly restore: (partitions: readonly number[]) => Promise<void>;

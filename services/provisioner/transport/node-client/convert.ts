@@ -85,6 +85,7 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
     originals,
     namedCertificates,
     secrets,
+    secretValues: reply.features?.secretValues,
     managed: reply.features?.managed,
     reconnectCheck: reply.features?.reconnectCheck,
     attributeResets: reply.features?.attributeResets,
@@ -218,15 +219,22 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
       reconnectTimeout: toDuration(configuration.reconnectTimeoutMs),
     }),
     ...(configuration.namedKeys && { namedKeys: { items: [...configuration.namedKeys] } }),
-    ...(configuration.secrets && {
-      secrets: { ...configuration.secrets, paths: [...configuration.secrets.paths] },
-    }),
+    ...(configuration.secrets && { secrets: toWireSecrets(configuration.secrets) }),
     ...(configuration.managedJson && { managedJson: configuration.managedJson }),
     ...(configuration.tlsKey && { tlsKey: configuration.tlsKey }),
     ...(configuration.credentialsValidForMs !== undefined && {
       credentialsValidFor: toDuration(configuration.credentialsValidForMs),
     }),
   };
+}
+
+function toWireSecrets({
+  paths,
+  values,
+  ...rest
+}: NonNullable<Configuration['secrets']>): ConfigureRequest['secrets'] {
+  const items = values?.map(({ name, value }) => ({ name, value: value.reveal() }));
+  return { ...rest, paths: [...paths], ...(items && { values: { items } }) };
 }
 
 /** Returns the hex SHA-256 that the node must report after it commits the configuration. */

@@ -82,7 +82,10 @@ function activationFailureOf({ node }: WireEvent): Pick<Sighting, 'activationFai
   // An older member reads the cause from the message, which another implementation of the agent may word differently.
   const needsPrefix = cause === 'ROLLBACK_FAILED' && activationCauseOf(failure.message) !== cause;
   const message = needsPrefix ? rollbackFailedPrefix + failure.message : failure.message;
-  return { activationFailure: { runId, cause, message: clip(message, maxActivationMessageBytes) } };
+  const masked = failure.secretsMasked && { secretsMasked: true };
+  return {
+    activationFailure: { runId, cause, message: clip(message, maxActivationMessageBytes), ...masked },
+  };
 }
 
 function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?: string): SightedNode {

@@ -7,11 +7,14 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { collectivesOf } from '../../credentials/tokens/server-claims.js';
 import type { NodeKeysMode } from '../../model/binding.js';
-import type { Deliveries, Delivery } from '../../model/delivery.js';
+import { type Deliveries, type Delivery, hasKnownFiles, type RecalledSecrets } from '../../model/delivery.js';
+import { matchRecord } from '../../model/delivery-match.js';
 import type { HelperInput, HelperReply, NodeSupport } from '../../model/helper.js';
 import type { Inventory } from '../../model/inventory.js';
+import type { NodeRecord } from '../../model/node-record.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { NodeRecordStore } from '../../store/node-record-store.js';
+import { DeliveredSecrets, type SiteValues } from './delivered-secrets.js';
 import { decodeEntry, encodeEntry } from './delivery-entry.js';
 import { storedDigestKey } from './digest-key.js';
 import { digestsOf, keyedDigest } from './digests.js';
@@ -44,6 +47,7 @@ const minSweptAgeMs = 60_000;
 export class StoredDeliveries implements Deliveries {
   readonly isEnabled: boolean;
   readonly #options: StoredDeliveriesOptions;
+  readonly #secrets = new DeliveredSecrets();
   #key: Secret | undefined;
   #created = 0;
   #sweeping = Promise.resolve();
@@ -61,7 +65,10 @@ export class StoredDeliveries implements Deliveries {
       runId,
       profile: reply.profile?.name ?? '',
       revision: reply.profile?.revision ?? '',
-      ...(reply.secrets && { hasSecrets: true }),
+      ...(reply.secrets && {
+        hasSecrets: true,
+        secrets: this.#secrets.describe(await this.key(), input.identity, reply.secretValues ?? []),
+      }),
       input: packInput(input),
       factsDigest: input.inventory.factsDigest,
       ...(await this.digest(input.identity, reply)),
@@ -117,6 +124,21 @@ export class StoredDeliveries implements Deliveries {
 
   async list(identity: Identity): Promise<Delivery[]> {
     return decodeEntry((await this.#options.keyedStore.get(space, identity))?.value);
+  }
+
+  /**
+   * Returns the secrets that a node may have had during a run: those of all its stored deliveries.
+   *
+   * @param site undefined if the site has no profiles
+   * @throws the store's error
+   */
+  async secretsOf(record: NodeRecord, runId: RunId, site: SiteValues | undefined): Promise<RecalledSecrets> {
+    const stored = await this.list(record.identity);
+    const match = matchRecord(stored, record);
+    const needed = [stored.find((each) => each.runId === runId), ...(match ? [match.installed] : [])];
+    const isLost = needed.some((each) => each === undefined || !hasKnownFiles(each));
+    const { values, isComplete } = this.#secrets.recall(await this.key(), record.identity, stored, site);
+    return { values, isComplete: isComplete && !(isLost && site?.secrets.size) };
   }
 
   /** Returns the input of a node's newest delivery, as an update would send it. @throws the store's error */
