@@ -19,7 +19,10 @@ import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { TlsFiles, type TlsPaths } from '../../../shared/tls/tls-files.js';
 
 /** Returns a discovery client that uses the given TLS files. It is closed after the test. */
-export async function connectDiscovery(stack: Stack, paths: TlsPaths): Promise<NodeDiscoveryServiceClient> {
+export async function connectDiscovery(
+  stack: { readonly ports: Pick<Stack['ports'], 'consumers'> },
+  paths: TlsPaths,
+): Promise<NodeDiscoveryServiceClient> {
   const files = await TlsFiles.open(paths, { clock: systemClock, log: silentLogger() });
   const client = new NodeDiscoveryServiceClient(
     `127.0.0.1:${stack.ports.consumers}`,
