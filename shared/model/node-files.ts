@@ -2,7 +2,6 @@
 // both apply to them.
 
 import { posix } from 'node:path';
-import type { Secret } from '../trust/secret.js';
 import { secretNamePattern } from './secret-name.js';
 
 /** A regular file to install on a node. */
@@ -31,7 +30,8 @@ export interface SecretUse {
 
 export interface NamedSecret {
   readonly name: string;
-  readonly value: Secret;
+  /** A `Secret`, which is never printed. */
+  readonly value: { reveal(): string };
 }
 
 /** The limits of {@link SecretUse.values}. */

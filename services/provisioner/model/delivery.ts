@@ -8,7 +8,7 @@ import {
   credentialKinds,
   kindOf,
 } from '../../../shared/model/installation.js';
-import type { Secret } from '../../../shared/trust/secret.js';
+import type { NamedSecret } from '../../../shared/model/node-files.js';
 import { tlsPathsOf } from './certificate-files.js';
 import { type CertificateRequest, tlsIdOf, tlsRequestsOf } from './certificate-request.js';
 import type { HelperInput, HelperReply, ServerClaims } from './helper.js';
@@ -52,7 +52,7 @@ export interface Delivery {
 
 /** The values of the secrets that a node may have. */
 export interface RecalledSecrets {
-  readonly values: readonly Secret[];
+  readonly values: readonly NamedSecret['value'][];
   /** False if the node may have others, which the site no longer has. */
   readonly isComplete: boolean;
 }
