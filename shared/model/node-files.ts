@@ -24,7 +24,7 @@ export type NodeDirectory = Omit<NodeFile, 'content'>;
 export interface SecretUse {
   readonly paths: readonly string[];
   readonly standardFiles: boolean;
-  /** Undefined if the node is not told the values. */
+  /** Undefined if the node does not receive the values. */
   readonly values?: readonly NamedSecret[] | undefined;
 }
 

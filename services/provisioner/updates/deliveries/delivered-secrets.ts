@@ -92,7 +92,7 @@ function valuesOf(names: readonly string[], identity: Identity, site: SiteValues
   });
 }
 
-/** Like the digest of a file, it lets nobody without the key test a guess. With the key, all values must be right at once. */
+/** As with the digest of a file, testing a guess needs the key. The guess must also have all the values right. */
 function digestOf(key: Secret, identity: Identity, secrets: readonly NamedSecret[]): string {
   const pairs = secrets.map(({ name, value }) => [name, value.reveal()]);
   return keyedDigest(key.reveal(), ['secrets', identity, pairs]);
