@@ -19,7 +19,7 @@ type Definitions = Pick<Change, 'node' | 'before' | 'after'>;
 const succeeded: Result = { outcome: 'SUCCEEDED' };
 const interrupted: Result = {
   outcome: 'UNKNOWN',
-  message: 'an older agent was interrupted during the rollback',
+  message: 'an older agent did not record the result of the hook',
 };
 
 /** Returns the journal's fields for a run, or for none. */
@@ -75,7 +75,7 @@ function readActivation(
   };
 }
 
-/** The result of an activate hook is in its progress file. A stop's failure is in the list of problems. */
+/** The result of an activate hook is in its progress file. A stop's failure is in the list of problems, unless it was interrupted. */
 function startedSteps(
   journal: Journal,
   { node, before, after }: Definitions,
@@ -87,7 +87,8 @@ function startedSteps(
     ...[node, ...started].map(({ name }): StepRecord => ({ service: name, hook: 'activate' })),
     ...stopped.map((service): StepRecord => {
       const problem = journal.unstopped_services?.find(({ name }) => name === service.name);
-      const result: Result = problem ? { outcome: 'FAILED', message: problem.message } : succeeded;
+      const unlessFailed = service.name === journal.stopped_services?.at(-1) ? interrupted : succeeded;
+      const result: Result = problem ? { outcome: 'FAILED', message: problem.message } : unlessFailed;
       return { service: service.name, hook: stopHookOf(service), result };
     }),
   ];

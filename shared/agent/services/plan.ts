@@ -18,7 +18,7 @@ import {
   type TouchedService,
   touchedServices,
 } from './change.js';
-import { regainConnection } from './regain-connection.js';
+import { isConnected, regainConnection } from './regain-connection.js';
 import { type HookResult, type HookStep, lastResults, type Plan, type StepRecord } from './step.js';
 
 /** How far an activation had come when it failed. */
@@ -69,18 +69,30 @@ function* rollBack(change: Change, rollback: Rollback): Plan {
 /** Continues after a failure, so that one service cannot keep the others from being restored. */
 function* restore(change: Change, rollback: Rollback): Plan {
   const reached = touchedServices(change).filter(({ service }) => mayHaveLoaded(service, rollback));
-  const steps = undoSteps(reached, change);
-  for (const step of steps) yield step;
-  if (!rollback.canProbe) return;
-  const deactivated = steps.filter(({ hook }) => hook === 'deactivate').map(({ service }) => service);
-  const stoppable = reached
-    .map(({ service }) => service)
-    .filter((service) => hasHook(service, 'deactivate') && !deactivated.includes(service));
-  // A service that has worked before is no suspect, because the site may just be down.
-  yield* regainConnection(
-    stoppable.filter((service) => originOf(service, change) === 'NEW'),
-    stoppable.filter((service) => originOf(service, change) === 'MACHINE'),
+  const added = reached.filter(({ service, isStopped }) => !isStopped && originOf(service, change) === 'NEW');
+  const others = reached.filter((touched) => !added.includes(touched));
+  // The node's own hooks have no paths, so nothing shows that a first activation left anything to load.
+  if (change.hasActivated || hasHook(change.node, 'rollback')) yield reloadStep(change.node);
+  yield* removeAdded(
+    added.map(({ service }) => service),
+    rollback,
   );
+  for (const step of reloadSteps(others, change)) yield step;
+  // A service that has worked before is no suspect, because the site may just be down.
+  const suspects = others
+    .map(({ service }) => service)
+    .filter((service) => hasHook(service, 'deactivate') && originOf(service, change) === 'MACHINE');
+  if (rollback.canProbe) yield* regainConnection(suspects);
+}
+
+/** A `rollback` hook takes precedence, and `deactivate` follows it only if the node is cut off. */
+function* removeAdded(added: readonly Service[], { canProbe }: Rollback): Plan {
+  const withRollback = added.filter((service) => hasHook(service, 'rollback'));
+  for (const service of added.toReversed()) if (!withRollback.includes(service)) yield stopStep(service);
+  for (const service of withRollback) yield reloadStep(service);
+  const stoppable = withRollback.filter((service) => hasHook(service, 'deactivate'));
+  if (!canProbe || stoppable.length === 0 || (yield* isConnected())) return;
+  for (const service of stoppable.toReversed()) yield stopStep(service);
 }
 
 /** Passes on a plan's steps, and returns the results of its hooks. A hook that is not configured succeeds without a step. */
@@ -102,25 +114,17 @@ function mayHaveLoaded(service: Service, { started, hasRebooted }: Rollback): bo
   );
 }
 
-/** Returns the node's own step, then the stops in reverse order, then one step for each other service, dropped ones last. */
-function undoSteps(reached: readonly TouchedService[], change: Change): HookStep[] {
-  const { node, hasActivated, before, after } = change;
-  const steps = reached.flatMap((touched) => undoStepsOf(touched, change));
-  const stops = steps.filter(({ action }) => action === 'STOP');
-  const names = new Set([...after, ...before].map(({ name }) => name));
-  const loads = [...names].flatMap(
-    (name) => steps.find(({ action, service }) => action === 'LOAD' && service.name === name) ?? [],
-  );
-  // The node's own hooks have no paths, so nothing shows that a first activation left anything to load.
-  const own = hasActivated || hasHook(node, 'rollback') ? [reloadStep(node)] : [];
-  return [...own, ...stops.toReversed(), ...loads];
+/** Returns one step for each service, in the order of the settings. Dropped services come last. */
+function reloadSteps(reached: readonly TouchedService[], change: Change): HookStep[] {
+  const steps = reached.flatMap((touched) => reloadStepsOf(touched, change));
+  const names = new Set([...change.after, ...change.before].map(({ name }) => name));
+  return [...names].flatMap((name) => steps.find(({ service }) => service.name === name) ?? []);
 }
 
 /** Prefers the earlier definitions, because the new hooks may have caused the failure. */
-function undoStepsOf({ service, isStopped, predecessors }: TouchedService, change: Change): HookStep[] {
+function reloadStepsOf({ service, isStopped, predecessors }: TouchedService, change: Change): HookStep[] {
   // The rollback hook of a dropped service may be the one that stopped it.
   if (isStopped) return [loadStep(service)];
-  if (originOf(service, change) === 'NEW' && !hasHook(service, 'rollback')) return [stopStep(service)];
   const earlier = findService(change.before, service.name);
   const isRenamed = earlier === undefined && predecessors.length > 0;
   const own = isRenamed && !hasHook(service, 'rollback') ? [] : [earlier ?? service];

@@ -7,7 +7,7 @@ const suspects = names.map((name) => ({ name, paths: [], commands: {} }));
 /** Follows the plan, and returns the suspects that run at its end. */
 function runningAfter(isConnected: (running: Set<string>, hookCount: number) => boolean): string[] {
   const running = new Set(names);
-  const plan = regainConnection([], suspects);
+  const plan = regainConnection(suspects);
   let hookCount = 0;
   for (let next = plan.next(); !next.done; ) {
     const step = next.value;

@@ -10,14 +10,9 @@ import type { Plan } from './step.js';
 /**
  * Plans nothing but a probe if the node is connected.
  *
- * @param added new services that are still running, and that the machine does not need
- * @param suspects services that the machine may have run before the change. Like `added`, each has `deactivate`
+ * @param suspects services with `deactivate` that the machine may have run before the change
  */
-export function* regainConnection(added: readonly Service[], suspects: readonly Service[]): Plan {
-  if (added.length > 0) {
-    if (yield* isConnected()) return;
-    for (const service of added.toReversed()) yield { action: 'STOP', service, hook: 'deactivate' };
-  }
+export function* regainConnection(suspects: readonly Service[]): Plan {
   if (suspects.length === 0 || (yield* isConnected())) return;
   const stopped = new Set<Service>();
   for (const set of setsToStop(suspects)) {
@@ -56,6 +51,6 @@ function* stop(service: Service, stopped: Set<Service>): Plan {
   yield { action: 'SUSPEND', service, hook: 'deactivate' };
 }
 
-function* isConnected(): Plan<boolean> {
+export function* isConnected(): Plan<boolean> {
   return (yield { action: 'PROBE' }) === 'SUCCEEDED';
 }

@@ -24,7 +24,7 @@ export const missingFacts: Exceptions = {};
 export const missingPlatformMembers: Exceptions = {
   driftedPaths: 'A simulated release never falls back to the previous one',
   earlierAttributes: 'A mock node writes each file anew, so it has no attribute to reset',
-  unstoppedServices: 'No hook runs, so none can fail to stop a dropped service',
+  unstoppedServices: 'No hook runs, so none can fail to stop or restore a service',
 };
 
 /** The mock node's flag for each setting of agent.yaml. */
@@ -86,6 +86,6 @@ export const ignoredFields: Exceptions = {
   keepOriginals: 'A mock node has no files of its own',
   resetAttributes: 'A mock node writes each file anew, so no file keeps an earlier attribute',
   reconnectTimeout: 'No hook runs, so an update cannot cut the node off',
-  'managedJson.services': 'They are recorded, and no hook runs',
+  'managedJson.services': 'They are recorded with the hooks that would run',
   'managedJson.discovery': 'The addresses are recorded, and never contacted',
 };
