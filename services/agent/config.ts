@@ -161,7 +161,9 @@ export const agentSchema = z
     hooks: z
       .object({
         activate: hook.describe('Runs once after the files are installed.'),
-        check: hook.describe('Runs last in an activation or a rollback, and again every second until it exits with 0.'),
+        check: hook.describe(
+          'Runs last in an activation or a rollback, and again every second until it exits with 0.',
+        ),
         rollback: hook.describe(
           'Runs once after a failed hook, when the previous files are back. If unset, ' +
             '`hooks.activate` runs instead, provided that an activation has succeeded before.',

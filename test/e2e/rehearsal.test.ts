@@ -161,6 +161,7 @@ test(
     const demo = workspace.rehearse([...identityFlags('web-1', 'db-1'), '--ui', '--no-open']);
     await demo.logged(/^2 of 2 nodes confirmed/);
     expect(demo.output).toMatch(/^ {2}service +nginx for \/etc\/nginx$/m);
+    expect(demo.output).toMatch(/^ {2}hook +services.nginx.activate$/m);
     expect(workspace.received('db-1.example.net', 'role')).toBe('database\n');
     expect(workspace.received('web-1.example.net', '/etc/nginx/conf.d/site.conf')).toMatch(/^server \{\n/);
     const [url = ''] = /^http:\S+/m.exec(demo.output) ?? [];

@@ -9,6 +9,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { readJournal } from '../../services/agent/platform/journal.js';
 import { LinuxPlatform } from '../../services/agent/platform/linux-platform.js';
+import { simulateHooks } from '../../services/mock-node/platform/simulated-hooks.js';
 import * as invariants from '../support/services/invariants.js';
 import { ModelMachine } from '../support/services/model-machine.js';
 import { edit, type Profile, type Round, type Scenario, scenarios } from '../support/services/scenarios.js';
@@ -86,6 +87,35 @@ test('each service matches the files on disk, or the node reports it', { timeout
     fc.asyncProperty(scenarios, (scenario) => play(scenario)),
     { numRuns: 5 * runs, seed },
   );
+});
+
+test('a mock node lists the hooks that the agent runs on a machine without files of its own', async () => {
+  const contentOf = (machine: ModelMachine, profile: Profile) => {
+    const { files = [], managedJson = '' } = machine.configurationOf(profile);
+    return {
+      files: files.map(({ path, content }) => ({
+        path: `helper-files${path}`,
+        sha256: String(content),
+        mode: 0,
+      })),
+      managed: JSON.parse(managedJson),
+    };
+  };
+  const compare = async ({ machine, before, attempted, round }: invariants.Step) => {
+    const calls = await machine.update(attempted, round);
+    const listed = await simulateHooks(contentOf(machine, before), contentOf(machine, attempted), false);
+    const ran = calls.filter(({ hasNewFiles }) => hasNewFiles).map(({ daemon, hook }) => `${daemon}.${hook}`);
+    // A bad file ends the real activation early.
+    const expected = machine.hasNewFiles ? listed : listed.slice(0, ran.length);
+    expect(ran).toEqual(expected.map((hook) => hook.replace(/^services\.[ab]/, '')));
+  };
+  const property = fc.asyncProperty(scenarios, ({ daemons, rounds }) => {
+    const calm = rounds
+      .slice(0, 3)
+      .map(({ edits }) => ({ edits, fault: undefined, outage: undefined, crash: undefined }));
+    return play({ daemons: daemons.map((each) => ({ ...each, installed: 'NO' })), rounds: calm }, compare);
+  });
+  await fc.assert(property, { numRuns: runs, seed });
 });
 
 /** Needs the git history. */

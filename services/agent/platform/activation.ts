@@ -81,7 +81,9 @@ export class Activation {
    * @throws the signal's reason if the agent is stopping; file system errors from the state directory
    */
   async run(): Promise<void> {
-    this.#journal = { ...this.#journal, hook_run: this.#journal.hook_run ?? this.#serviceRun.olderRun() };
+    const run =
+      this.#journal.hook_run ?? this.#serviceRun.olderRun(this.#store.state.activationFailure?.runId);
+    this.#journal = { ...this.#journal, hook_run: run };
     await this.#finishRollback();
     const { transaction } = this.#journal;
     if (transaction !== undefined) {

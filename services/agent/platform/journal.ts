@@ -112,7 +112,7 @@ const olderProgressSchema = z.object({
   /** The services whose rollback hook has not been started yet. */
   services_to_restore: z.array(z.string()).optional(),
   /** The hooks that are left to try while the node is cut off after the rollback. */
-  undo_steps: z.array(z.looseObject({ service: z.string(), run_id: z.string() })).optional(),
+  undo_steps: z.array(z.looseObject({ service: z.string() })).optional(),
 });
 
 const journalSchema = z.object({

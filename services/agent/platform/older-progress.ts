@@ -39,16 +39,21 @@ export function recordedRun(run: HookRun | undefined): Pick<Journal, 'hook_run'>
   };
 }
 
-/** Returns the activation or the rollback that an older agent has begun, or undefined if there is none. */
+/**
+ * Returns the activation or the rollback that an older agent has begun, or undefined if there is none.
+ *
+ * @param failedRunId the run of the node's last failed activation
+ */
 export function readOlderRun(
   journal: Journal,
   definitions: Definitions,
   stateDir: string,
+  failedRunId: string | undefined,
 ): HookRun | undefined {
   const { transaction, restoring, undo_steps: undoSteps } = journal;
   if (transaction !== undefined && transaction.phase !== 'PREPARING')
     return readActivation(transaction, journal, definitions, stateDir);
-  const runId = restoring ?? undoSteps?.[0]?.run_id;
+  const runId = restoring ?? (undoSteps && failedRunId);
   return runId === undefined ? undefined : readRollback(runId, journal, definitions, stateDir);
 }
 

@@ -53,8 +53,13 @@ export class ServiceRun {
   }
 
   /** Returns the run that an older agent has left unfinished, if there is one. */
-  olderRun(): HookRun | undefined {
-    return readOlderRun(this.#journal.read(), this.#definitions, this.#options.hookOptions.logDirectory);
+  olderRun(failedRunId: string | undefined): HookRun | undefined {
+    return readOlderRun(
+      this.#journal.read(),
+      this.#definitions,
+      this.#options.hookOptions.logDirectory,
+      failedRunId,
+    );
   }
 
   /**

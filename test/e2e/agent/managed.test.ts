@@ -58,7 +58,7 @@ test('a managed node gains, changes and drops services together with their files
     effects: { services: ['a'], possibleServices: ['b'], deleted: [node.at('b/f')] },
   });
   expect(await node.update()).toMatchObject({ code: 0 });
-  expect(node.takeHooks()).toEqual(['a.activate', 'b.deactivate']);
+  expect(node.takeHooks()).toEqual(['b.deactivate', 'a.activate']);
   expect(existsSync(node.at('b/f'))).toBe(false);
   expect((await node.plan()).result).toContain('UNCHANGED');
 });

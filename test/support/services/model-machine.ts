@@ -205,11 +205,11 @@ export class ModelMachine extends LinuxAgentHarness {
   async #deliver(profile: Profile, kind?: 'update'): Promise<void> {
     const call = boundCall(this.newCall(), kind);
     const digest = String(this.#version).padStart(64, '0');
-    await this.agent.configure(call, agentConfiguration({ digest, ...this.#configuration(profile) }));
+    await this.agent.configure(call, agentConfiguration({ digest, ...this.configurationOf(profile) }));
     await this.agent.restart(call, 0);
   }
 
-  #configuration(profile: Profile): Partial<Configuration> {
+  configurationOf(profile: Profile): Partial<Configuration> {
     const entries = [...profile.entries()].flatMap(([index, entry]) => (entry ? { index, ...entry } : []));
     const services = entries.map((entry) => {
       const directory = join(this.allowed, `${entry.index}${entry.directory}`);

@@ -1,36 +1,15 @@
 // The table of situations that produce each finding, with the part of its advice that is not a command.
 
 import { randomBytes } from 'node:crypto';
-import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import type { FindingCode } from '../../../../services/provisioner/diagnosis/rules.js';
 import { JwtEndpoint, outage } from '../../issuers/jwt-endpoint.js';
 import { LocalIssuer } from '../../issuers/local.js';
 import { eventually } from '../node-keys/program.js';
 import { afterTrial } from '../packaged-agent.js';
+import type { FindingCase, Step } from './case.js';
 import { motd, type Scene, type SceneNode } from './scene.js';
-
-type Step = (node: SceneNode, scene: Scene) => unknown;
-
-export interface FindingCase {
-  readonly code: FindingCode;
-  /** Continues "ends". */
-  readonly ends: string;
-  /**
-   * True if the case must run alone: it moves the date or changes the whole site, or the nodes of other cases briefly
-   * have the same finding, which would change its count while the views are compared.
-   */
-  readonly isExclusive?: true;
-  readonly cause: Step;
-  /** What the advice tells the operator to do by hand. */
-  readonly repair?: Step;
-  /** The words that start the commands which the operator then copies from the advice. */
-  readonly commands?: readonly string[];
-  /** What the operator does by hand after those commands. */
-  readonly finish?: Step;
-  /** The node's health afterwards, or GONE if it has no record. The default is WELL. */
-  readonly result?: 'INACTIVE' | 'OUTDATED' | 'GONE';
-}
+import { serviceCases } from './service-cases.js';
 
 const minute = 60_000;
 const brokenTemplate = motd('{{ facts.missing }}');
@@ -201,22 +180,7 @@ export const cases: readonly FindingCase[] = [
     repair: (node) => node.setProfile(),
     commands: ['update'],
   },
-  {
-    code: 'SERVICE_NOT_STOPPED',
-    ends: 'with a forced update',
-    cause: async (node, { site }) => {
-      const directory = site.path(`${node.identity}-worker`);
-      mkdirSync(directory);
-      const services = { worker: { paths: [directory], activate: 'true', deactivate: 'exit 1' } };
-      await node.provision(
-        { services, files: [{ path: `${directory}/unit`, content: 'x' }] },
-        { managed: true },
-      );
-      await node.setProfile();
-      await site.run('update', node.identity);
-    },
-    commands: ['update'],
-  },
+  ...serviceCases,
   { code: 'UPDATE_MISSED', ends: 'when the node returns', cause: missUpdate, repair: (node) => node.start() },
   {
     code: 'UPDATE_MISSED',

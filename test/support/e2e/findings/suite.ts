@@ -2,7 +2,8 @@
 
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { findingCodes } from '../../../../services/provisioner/diagnosis/rules.js';
-import { cases, type FindingCase } from './cases.js';
+import type { FindingCase } from './case.js';
+import { cases } from './cases.js';
 import { defineScenarios } from './scenarios.js';
 import { Scene, SceneNode, type Store } from './scene.js';
 import { expectInEveryView } from './views.js';

@@ -1,0 +1,85 @@
+// The situations that produce the findings about a node's services.
+
+import { mkdirSync } from 'node:fs';
+import { expect } from 'vitest';
+import { readOrEmpty } from '../../../../shared/files/text-file.js';
+import type { FindingCase } from './case.js';
+import type { Scene, SceneNode } from './scene.js';
+
+/** Returns a profile with the service `shop` and its file, and with an unrelated file. */
+function shopProfile(node: SceneNode, { site }: Scene, activate: string, content: string, motd = 'first') {
+  const directory = site.path(`${node.identity}-shop`);
+  const files = [
+    { path: `${directory}/conf`, content },
+    { path: 'motd', content: motd },
+  ];
+  return { services: { shop: { paths: [directory], activate } }, files };
+}
+
+const unlessBroken = (node: SceneNode) => `test ! -e ${node.machine.path('activate.broken')}`;
+
+/** The rollback of `shop` fails, and the profile is reverted. An unrelated update then succeeds. */
+async function breakShop(node: SceneNode, scene: Scene): Promise<void> {
+  const { site } = scene;
+  await node.provision(shopProfile(node, scene, 'true', 'one'), { managed: true });
+  await node.setProfile(shopProfile(node, scene, unlessBroken(node), 'one'));
+  await site.run('update', node.identity);
+  node.setFlag('activate.broken');
+  await node.setProfile(shopProfile(node, scene, unlessBroken(node), 'two'));
+  expect(await site.cli('update', node.identity)).toMatchObject({ code: 1 });
+  await node.setProfile(shopProfile(node, scene, unlessBroken(node), 'one', 'second'));
+  await site.run('update', node.identity);
+  expect((await site.cli('why', node.identity)).out).toMatch(/could not roll back the\s+service\s+shop/);
+}
+
+export const serviceCases: readonly FindingCase[] = [
+  {
+    code: 'ROLLBACK_FAILED',
+    ends: 'with a forced update, and not with an unrelated one',
+    cause: breakShop,
+    commands: ['update'],
+  },
+  {
+    code: 'ROLLBACK_FAILED',
+    ends: "when the service's hooks succeed",
+    cause: breakShop,
+    repair: async (node, scene) => {
+      node.setFlag('activate.broken', false);
+      node.isBeingRepaired = false;
+      await node.setProfile(shopProfile(node, scene, unlessBroken(node), 'three'));
+      await scene.site.run('update', node.identity);
+    },
+  },
+  {
+    code: 'SERVICE_NOT_STOPPED',
+    ends: 'with a forced update',
+    cause: async (node, { site }) => {
+      const directory = site.path(`${node.identity}-worker`);
+      mkdirSync(directory);
+      const services = { worker: { paths: [directory], activate: 'true', deactivate: 'exit 1' } };
+      await node.provision(
+        { services, files: [{ path: `${directory}/unit`, content: 'x' }] },
+        { managed: true },
+      );
+      await node.setProfile();
+      await site.run('update', node.identity);
+    },
+    commands: ['update'],
+  },
+  {
+    code: 'SERVICE_UNVERIFIED',
+    ends: 'with a forced update',
+    cause: async (node, scene) => {
+      await node.provision(shopProfile(node, scene, 'true', 'one'), { managed: true });
+      const pidFile = node.machine.path('hook.pid');
+      await node.setProfile(shopProfile(node, scene, `echo $$ >${pidFile}; exec sleep 300`, 'one'));
+      const update = scene.site.run('update', node.identity);
+      await expect.poll(() => readOrEmpty(pidFile)).toMatch(/\n/);
+      await node.machine.stop();
+      process.kill(Number(readOrEmpty(pidFile)), 'SIGKILL');
+      await node.start();
+      await update;
+    },
+    commands: ['update'],
+  },
+];
