@@ -56,10 +56,12 @@ const service = z.object({
   paths: oneOrList(allowedDirectory).describe(
     "The directories that hold the service's files. A configuration may write to them.",
   ),
-  activate: hook.describe("The service's equivalent of `hooks.activate`."),
-  check: hook.describe("The service's equivalent of `hooks.check`."),
-  rollback: hook.describe("The service's equivalent of `hooks.rollback`."),
-  deactivate: hook.describe("The service's equivalent of `hooks.deactivate`."),
+  activate: hook.describe('Makes the service load its files, and starts it if necessary.'),
+  check: hook.describe('Verifies the service. It runs again every second until it exits with 0.'),
+  rollback: hook.describe('Runs in a [rollback](agent.md#services), in place of `activate` or `deactivate`.'),
+  deactivate: hook.describe(
+    'Stops the service [if it is dropped or its addition is undone](agent.md#services).',
+  ),
 });
 
 const services = z
@@ -165,7 +167,7 @@ export const agentSchema = z
           'Runs last in an activation or a rollback, and again every second until it exits with 0.',
         ),
         rollback: hook.describe(
-          'Runs once after a failed hook, when the previous files are back. If unset, ' +
+          'Runs once after a failed activation, when the previous files are back. If unset, ' +
             '`hooks.activate` runs instead, provided that an activation has succeeded before.',
         ),
         deactivate: hook.describe(
@@ -190,7 +192,7 @@ export const agentSchema = z
     services: services
       .default({})
       .describe(
-        "Up to 64 services by name. A service's hooks run only if a file below its paths has changed. " +
+        "Up to 64 services by name. A service's hooks run only if a configuration [touches](agent.md#services) it. " +
           'Services run in the order of this map.',
       ),
     cloud_init_timeout: duration({ min: '0s', max: '1d' })

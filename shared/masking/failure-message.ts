@@ -1,13 +1,13 @@
 // Masks or removes the hooks' output in a node's failure message, and keeps the lines that the agent has written.
 
-import { maxActivationMessageBytes } from '../model/activation-failure.js';
+import { maxActivationMessageBytes, rollbackIncompletePrefix } from '../model/activation-failure.js';
 import { keepEnds } from '../text.js';
 import { maskSecrets } from './mask-secrets.js';
 
 /** Starts the line that stands for output that an agent has withheld. */
 export const withheldPrefix = 'The output may contain a secret';
 
-const hookResult = String.raw`(?:exited with code \d{1,3}|was killed by SIG[A-Z\d]+|timed out after [\d.dhms ]+)`;
+const hookResult = String.raw`(?:exited with code \d{1,3}|was killed by SIG[A-Z\d]+|timed out after [\d.dhms ]+|could not be started: .*)`;
 
 /**
  * Matches the lines that agents write around hooks' output. They hold no secret, and a mask in such a fixed sentence would
@@ -16,6 +16,7 @@ const hookResult = String.raw`(?:exited with code \d{1,3}|was killed by SIG[A-Z\
 const agentLine = new RegExp(
   String.raw`^((?:rollback failed: |before that: )*(?:hooks|services\.[\w-]+)\.[a-z]+ ` +
     String.raw`(?:printed:|(?:did not pass within [\d.dhms ]+; the last attempt )?${hookResult})` +
+    String.raw`|(?:rollback failed: )?services\.[\w-]+ stays stopped, because [a-z ',;]+` +
     String.raw`|${withheldPrefix}, so it stays on the node, in \S+(?: An admin can read it with "[\w .-]+")?)$`,
   'm',
 );
@@ -40,8 +41,10 @@ export function maskFailure(message: string, values: readonly string[]): string 
 /** Replaces the hooks' output, if there is any, with a note. */
 export function withoutOutput(message: string, note: string): string {
   const lines = message.split('\n');
+  // The failure's own summary follows the list of the files that were not restored.
+  const summaryLines = message.startsWith(rollbackIncompletePrefix) ? 2 : 1;
   const kept = lines.filter(
-    (line, index) => index === 0 || line.startsWith('before that: ') || agentLine.test(line),
+    (line, index) => index < summaryLines || line.startsWith('before that: ') || agentLine.test(line),
   );
   if (kept.length === lines.length) return message;
   const summaries = kept.filter((line) => !line.endsWith(' printed:'));

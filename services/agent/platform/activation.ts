@@ -12,10 +12,14 @@ import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { completeStart } from '../../../shared/agent/state/start.js';
 import { promoteUpdate } from '../../../shared/agent/state/update.js';
 import { ignoreErrors, messageOf } from '../../../shared/errors.js';
-import { rollbackFailedPrefix, rollbackIncompletePrefix } from '../../../shared/model/activation-failure.js';
+import {
+  maxActivationMessageBytes,
+  rollbackFailedPrefix,
+  rollbackIncompletePrefix,
+} from '../../../shared/model/activation-failure.js';
 import { clip, keepEnds } from '../../../shared/text.js';
 import { withInstalled } from './delivered-credentials.js';
-import { type Failure, failureOf, maxMessageBytes, maxSummaryBytes } from './failure-text.js';
+import { type Failure, failureOf, maxSummaryBytes } from './failure-text.js';
 import {
   backupDirectory,
   discardDisplaced,
@@ -273,6 +277,7 @@ export class Activation {
       created_directories: [...ownDirectories].filter((path) => lstatIfExists(path)?.isDirectory()),
       machine_id: readMachineId(),
       has_activated: true,
+      deactivated_services: undefined,
     };
     // A created file that the agent may no longer remove keeps Slipway's content.
     this.#journal = withInstalled(journal, [...changes, ...[...before].map((path) => ({ path }))]);
@@ -337,7 +342,7 @@ export class Activation {
       // A crash can repeat the end of a rollback.
       if (recorded?.runId !== runId || recorded.message.startsWith(rollbackFailedPrefix)) return state;
       const message = [rollbackFailedPrefix + failure, `before that: ${recorded.message}`]
-        .map((each) => keepEnds(each, maxMessageBytes / 2 - 2))
+        .map((each) => keepEnds(each, maxActivationMessageBytes / 2 - 2))
         .join('\n');
       return { ...state, activationFailure: { ...recorded, message, rollbackFailed: true } };
     });
@@ -349,7 +354,7 @@ export class Activation {
     isIncomplete = false,
   ): Promise<void> {
     const { clock, log } = this.#options;
-    const message = clip(failure.message, maxMessageBytes);
+    const message = clip(failure.message, maxActivationMessageBytes);
     const recorded = { ...failure, runId, message, ...(isIncomplete && { rollbackFailed: true }) };
     await this.#store.save((state) => failActivation(state, recorded, clock.now()));
     log.error(

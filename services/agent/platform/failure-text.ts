@@ -1,11 +1,12 @@
 // Describes a hook's failure within the size limit of a report.
 
-import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
+import {
+  type ActivationFailure,
+  maxActivationMessageBytes,
+} from '../../../shared/model/activation-failure.js';
 import { clip, lastBytes } from '../../../shared/text.js';
 import type { HookName, HookResult, Hooks } from './hooks.js';
 
-/** The limit of ActivationFailure.message in registry.proto. */
-export const maxMessageBytes = 2_048;
 export const maxSummaryBytes = 512;
 
 /** Returns a summary, followed by the output with its secrets masked, unless the output must stay on the node. */
@@ -16,7 +17,7 @@ export function describeFailure(
   activateOutput = '',
 ): string {
   const summary = clip(`${hooks.settingOf(hook)} ${failure}`, maxSummaryBytes);
-  const share = Math.floor((maxMessageBytes - maxSummaryBytes) / 2);
+  const share = Math.floor((maxActivationMessageBytes - maxSummaryBytes) / 2);
   const lines =
     activateOutput === ''
       ? [output]

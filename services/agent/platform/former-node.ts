@@ -60,6 +60,8 @@ async function removeCredentials(access: JournalAccess, options: FormerNodeOptio
     renamed: undefined,
     has_activated: false,
     services_to_deactivate: due.length === 0 ? undefined : due,
+    deactivated_services: [...new Set([...(journal.deactivated_services ?? []), ...due])],
+    unstopped_services: undefined,
   });
   if (!journal.has_activated && paths.length === 0) return;
   log.warn({ event: 'credentials_removed', paths }, "removed the credentials of this disk's former node");

@@ -10,7 +10,7 @@ import { describeFailure } from './failure-text.js';
 import { type HookResult, Hooks, type HooksOptions } from './hooks.js';
 import type { JournalAccess } from './journal.js';
 import { killGroup } from './process-group.js';
-import { ProgressFile, recordProgress } from './progress-file.js';
+import { machineStart, ProgressFile, recordProgress } from './progress-file.js';
 import { type ReconnectOptions, staysConnected } from './reconnect.js';
 
 export interface HookRunnerOptions extends ReconnectOptions {
@@ -119,13 +119,18 @@ export class HookRunner implements StepRunner {
       return this.#resultOf(step, { failure, timedOut: true, output });
     }
     await this.#waitIfShuttingDown();
-    if (hook.state !== 'EXITED')
-      return {
-        outcome: 'UNKNOWN',
-        message: `${hooks.settingOf(step.hook)} was interrupted by a reboot or a crash`,
-      };
+    if (hook.state !== 'EXITED') return this.#interruption(hooks.settingOf(step.hook));
     const failure = hook.exitCode === 0 ? undefined : `exited with code ${hook.exitCode}`;
     return this.#resultOf(step, { failure, timedOut: false, output });
+  }
+
+  #interruption(setting: string): Result {
+    if (this.#journal.read().hook_run?.machine_start === machineStart())
+      return { outcome: 'KILLED', message: `${setting} was killed together with the agent` };
+    return {
+      outcome: 'REBOOTED',
+      message: `${setting} was interrupted by a reboot, and no check has followed`,
+    };
   }
 
   #resultOf({ service, hook }: HookStep, result: HookResult): Result {

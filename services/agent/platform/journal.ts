@@ -150,6 +150,8 @@ const journalSchema = z.object({
   ...olderProgressSchema.shape,
   /** The services that have lost a former node's credential, and whose hook has not been started yet. */
   services_to_deactivate: z.array(z.string()).optional(),
+  /** All such services, until the next commit. The next configuration must start those that it has a file for. */
+  deactivated_services: z.array(z.string()).optional(),
   /** The installed settings of a managed agent. They also apply while the node is in provisioning mode. */
   managed: storedSettingsSchema.optional(),
   /** The discovery addresses in a managed agent's own settings at its last start. */

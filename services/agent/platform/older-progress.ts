@@ -17,8 +17,9 @@ import { machineStart, ProgressFile } from './progress-file.js';
 type Definitions = Pick<Change, 'node' | 'before' | 'after'>;
 
 const succeeded: Result = { outcome: 'SUCCEEDED' };
+/** The older agent would let a check decide. */
 const interrupted: Result = {
-  outcome: 'UNKNOWN',
+  outcome: 'REBOOTED',
   message: 'an older agent did not record the result of the hook',
 };
 

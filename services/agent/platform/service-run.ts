@@ -114,7 +114,8 @@ export class ServiceRun {
     const { hook_run: run, reconnect_timeout_ms: timeoutMs } = this.#journal.read();
     if (run?.rollback === undefined) return;
     const { rollback } = run;
-    const plan = planSteps(this.#changeOf(run), {
+    const change = this.#changeOf(run);
+    const plan = planSteps(change, {
       started: run.steps,
       hasRebooted: rollback.has_rebooted,
       canProbe: timeoutMs !== undefined && this.#options.probe !== undefined,
@@ -123,7 +124,7 @@ export class ServiceRun {
       records: rollback.steps,
       save: (steps) => this.#journal.record(recordedRun({ ...run, rollback: { ...rollback, steps } })),
     });
-    const verdict = judgeRollback(results);
+    const verdict = judgeRollback(change, run.steps, results);
     const failures = verdict.problems.filter(({ problem }) => problem === 'NOT_RESTORED');
     if (failures.length > 0)
       await reportFailure(run.run_id, failures.map(({ message }) => message).join('\n'));
@@ -146,6 +147,7 @@ export class ServiceRun {
       has_activated: hasActivated,
       run_kind: kind,
       unstopped_services: problems = [],
+      deactivated_services: deactivated = [],
     } = this.#journal.read();
     return {
       ...this.#definitions,
@@ -153,7 +155,7 @@ export class ServiceRun {
       files: run.files,
       vacantPaths: run.vacant_paths,
       // A node that is not enrolled cannot report a problem once it is configured.
-      retried: kind === undefined ? problems.map(({ name }) => name) : [],
+      retried: kind === undefined ? [...deactivated, ...problems.map(({ name }) => name)] : [],
     };
   }
 
@@ -161,7 +163,7 @@ export class ServiceRun {
   #settle({ problems, succeeded }: Verdict, runId: string): void {
     const { unstopped_services: earlier = [] } = this.#journal.read();
     const kept = earlier
-      .filter(({ name }) => !succeeded.includes(name))
+      .filter(({ name }) => !succeeded.has(name))
       .filter(
         ({ name, problem }) => !problems.some((each) => each.name === name && each.problem === problem),
       );
@@ -180,7 +182,7 @@ export class ServiceRun {
       if (problem === 'UNVERIFIED')
         log.warn(
           { event: 'hook_unverified', why },
-          'no check has verified the result of an interrupted hook',
+          'the result of an interrupted hook is unknown; check its service',
         );
     }
   }

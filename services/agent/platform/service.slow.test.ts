@@ -189,8 +189,8 @@ describe('after a restart', wait, () => {
     ]);
   });
 
-  test('an interrupted hook without a check is not repeated, and is reported as unverified', async () => {
-    const node = new Node({ 'b.activate': 'sleep 1; kill $$', 'b.check': undefined });
+  test('a killed hook is not repeated, and is reported although its check passes', async () => {
+    const node = new Node({ 'b.activate': 'sleep 1; kill $$' });
     await node.configure(node.files());
     await node.interruptAt('b.activate');
     node.takeTrace();
@@ -199,6 +199,19 @@ describe('after a restart', wait, () => {
     expect(readJournal(node.stateDir).unstopped_services).toMatchObject([
       { name: 'b', problem: 'UNVERIFIED' },
     ]);
+  });
+
+  test('under another name, a service that lost a credential starts again, and earlier problems end', async () => {
+    const node = new Node({ 'b.activate': 'false', 'b.rollback': 'false' });
+    await node.provision({ files: [node.file('a/key', 'secret', { mode: 0o600 }), node.file('a/f')] });
+    await node.provision({ files: [node.file('b/f')] });
+    node.identity = 'web-2.example.net' as Identity;
+    await node.boot();
+    await node.boot();
+    node.takeTrace();
+    await node.provision({ files: [node.file('a/f')] });
+    expect(node.takeTrace()).toBe('node.activate a.activate a.check node.check');
+    expect(readJournal(node.stateDir).unstopped_services).toBeUndefined();
   });
 
   test('under another name, each service that lost a credential is stopped once', async () => {

@@ -212,9 +212,9 @@ const table = {
     health: 'FAILING',
     title: 'with a service whose hook was interrupted',
     meaning:
-      'A reboot or a crash interrupted a hook, and no `check` hook has verified its result. Ends with a forced update, or when the hooks of the service succeed',
+      'A hook was killed together with the agent, or a reboot interrupted it and no `check` hook has followed. Ends with a forced update, or when the hooks of the service succeed',
     advice: [
-      'Check the service on the node, and give it a check hook if it should run',
+      'Reload the service on the node yourself, or stop it if it should not run. A hook that reboots the machine needs a check hook',
       step('UPDATE', 'Then run "slipway update NAME --force" to clear this finding'),
     ],
     detect: services.serviceUnverified,

@@ -10,6 +10,13 @@ import {
 import type { NodeRecord } from '../model/node-record.js';
 import type { Detected, Subject } from './subject.js';
 
+/** A forced update runs no hook of a service whose files it leaves unchanged. */
+const repairByHand = [
+  causes.ROLLBACK_FAILED.remedy,
+  'Start or reload the service on the node yourself, or stop it if it should not run',
+  step('UPDATE', 'Then run "slipway update NAME --force" to clear this finding'),
+];
+
 /** The events show a failed rollback at once and for any agent. The node's own list names the services, and outlasts other updates. */
 export function rollbackFailed({ record }: Subject): Detected {
   const { state, update, renewal, rollbackFailedAt } = record;
@@ -36,6 +43,7 @@ export function rollbackFailed({ record }: Subject): Detected {
     reason,
     since,
     origin: attempt?.rollout,
+    advice: services.length === 0 ? undefined : repairByHand,
   };
 }
 
@@ -48,7 +56,7 @@ export function serviceNotStopped({ record }: Subject): Detected {
 
 export function serviceUnverified({ record }: Subject): Detected {
   return servicesWith('UNVERIFIED', record).map((service) => ({
-    cause: `does not know the state of ${titleOf(service)}, because a hook was interrupted and no check followed`,
+    cause: `does not know the state of ${titleOf(service)}, because a hook was interrupted`,
     details: service.message,
   }));
 }
@@ -57,9 +65,13 @@ export function serviceUnverified({ record }: Subject): Detected {
  * Uses the node's last report even if it has activated another run since, because only the node can tell that a problem is
  * solved. The site cannot see a repair by hand, so a forced update acknowledges all earlier problems.
  */
-function servicesWith(wanted: ServiceProblem, { installation, forcedBy }: NodeRecord): UnstoppedService[] {
-  return (installation?.unstoppedServices ?? []).filter(
-    ({ problem = 'NOT_STOPPED', runId }) => problem === wanted && runId >= (forcedBy ?? ''),
+function servicesWith(wanted: ServiceProblem, record: NodeRecord): UnstoppedService[] {
+  const { installation, forcedBy = '', confirmed } = record;
+  return (
+    (installation?.unstoppedServices ?? [])
+      .filter(({ problem = 'NOT_STOPPED', runId }) => problem === wanted && runId >= forcedBy)
+      // An agent of 0.6.0 or older names no problem, and its entries also end with a provisioning.
+      .filter(({ problem, runId }) => problem !== undefined || runId >= (confirmed?.runId ?? ''))
   );
 }
 

@@ -3,7 +3,9 @@
 import { expect, test } from 'vitest';
 import type { Change, Service } from './change.js';
 import { planSteps } from './plan.js';
-import type { Plan, StepRecord } from './step.js';
+import { runPlan } from './run-plan.js';
+import type { HookStep, Plan, StepRecord } from './step.js';
+import { judgeActivation, judgeRollback } from './verdicts.js';
 
 const service = (name: string, path: string, daemon = name): Service => ({
   name,
@@ -15,6 +17,15 @@ const kept = (path: string) => ({ path, wasDelivered: true, isDelivered: true, i
 const edited = (path: string) => ({ ...kept(path), isChanged: true });
 const added = (path: string) => ({ ...edited(path), wasDelivered: false });
 const removed = (path: string) => ({ ...edited(path), isDelivered: false });
+
+const node = { name: '(node)', paths: [], commands: {} };
+const changeOf = (given: Pick<Change, 'before' | 'after' | 'files'>): Change => ({
+  ...given,
+  node,
+  hasActivated: true,
+  vacantPaths: ['/x/new'],
+  retried: [],
+});
 
 function hooksOf(plan: Plan): StepRecord[] {
   const hooks: StepRecord[] = [];
@@ -92,9 +103,78 @@ test.each<[string, Pick<Change, 'before' | 'after' | 'files'>, string, string]>(
     'a.activate',
   ],
 ])('plans a change that %s, and its rollback', (_, given, activation, rollback) => {
-  const node = { name: '(node)', paths: [], commands: {} };
-  const change = { ...given, node, hasActivated: true, vacantPaths: ['/x/new'], retried: [] };
+  const change = changeOf(given);
   const started = hooksOf(planSteps(change));
   expect(format(started)).toBe(activation);
   expect(format(hooksOf(planSteps(change, { started, hasRebooted: false, canProbe: false })))).toBe(rollback);
+});
+
+/** Rolls a change back after the given hooks, while the site is down. */
+async function rollBack(change: Change, hooks: string, succeeds = (_step: HookStep) => true) {
+  const started = hooks
+    .split(' ')
+    .map((each) => ({ service: each.split('.')[0], hook: each.split('.')[1] }) as StepRecord);
+  const run = async (step: HookStep) => ({ outcome: succeeds(step) ? 'SUCCEEDED' : 'FAILED' }) as const;
+  const runner = { prepare: () => {}, run, check: run, probe: async () => false };
+  const plan = planSteps(change, { started, hasRebooted: false, canProbe: true });
+  const results = await runPlan(plan, runner, { records: [], save: () => {} });
+  const { problems } = judgeRollback(change, started, results);
+  return [
+    results.map((each) => `${each.service.name}.${each.hook}`).join(' '),
+    problems.map(({ name }) => name),
+  ];
+}
+
+test.each([
+  ['db app', 'db.activate app.activate'],
+  ['app db', 'app.activate db.activate app.activate'],
+])('restores a service that depends on a dropped one, in the order %s', async (order, hooks) => {
+  const before = order.split(' ').map((name) => service(name, `/${name}`));
+  const change = changeOf({
+    before,
+    after: [service('app', '/app')],
+    files: [removed('/db/f'), edited('/app/f')],
+  });
+  let hasDatabase = false;
+  const succeeds = (step: HookStep) => {
+    hasDatabase ||= step.service.name === 'db';
+    return hasDatabase;
+  };
+  expect(await rollBack(change, 'db.deactivate app.activate', succeeds)).toEqual([hooks, []]);
+});
+
+test('reloads an outer service after it stops a new one within its directory', async () => {
+  const outer = service('outer', '/x');
+  const change = changeOf({
+    before: [outer],
+    after: [service('inner', '/x/new'), outer],
+    files: [kept('/x/f'), added('/x/new/f')],
+  });
+  expect(await rollBack(change, 'inner.activate')).toEqual(['inner.deactivate outer.activate', []]);
+});
+
+const withoutActivate = { name: 'a', paths: ['/x'], commands: { deactivate: 'stop' } };
+
+test('reports a dropped service that no hook can start again', async () => {
+  const change = changeOf({ before: [withoutActivate], after: [], files: [removed('/x/f')] });
+  expect(await rollBack(change, 'a.deactivate')).toEqual(['', ['a']]);
+});
+
+test('an outage stops neither a renamed service nor one that no hook can start again', async () => {
+  const files = [edited('/x/f')];
+  const renamed = changeOf({ before: [service('a', '/x')], after: [service('b', '/x')], files });
+  expect(await rollBack(renamed, 'b.activate')).toEqual(['a.activate', []]);
+  expect(await rollBack(changeOf({ before: [], after: [withoutActivate], files }), 'c.activate')).toEqual([
+    '',
+    [],
+  ]);
+});
+
+test('a service without a hook to run has not succeeded', () => {
+  const change = changeOf({
+    before: [service('a', '/x')],
+    after: [withoutActivate],
+    files: [edited('/x/f')],
+  });
+  expect(judgeActivation(change, []).succeeded).toEqual(new Set());
 });

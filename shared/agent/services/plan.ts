@@ -14,6 +14,7 @@ import {
   hasHook,
   originOf,
   type Service,
+  sharesFile,
   stopHookOf,
   type TouchedService,
   touchedServices,
@@ -68,21 +69,23 @@ function* rollBack(change: Change, rollback: Rollback): Plan {
 
 /** Continues after a failure, so that one service cannot keep the others from being restored. */
 function* restore(change: Change, rollback: Rollback): Plan {
-  const reached = touchedServices(change).filter(({ service }) => mayHaveLoaded(service, rollback));
-  const added = reached.filter(({ service, isStopped }) => !isStopped && originOf(service, change) === 'NEW');
-  const others = reached.filter((touched) => !added.includes(touched));
+  const touched = touchedServices(change);
+  const reached = touched.filter((each) => wasReached(each, rollback));
+  const added = reached
+    .filter(({ service, isStopped }) => !isStopped && originOf(service, change) === 'NEW')
+    .map(({ service }) => service);
+  // Services with a common file can be one daemon, which the removal of the added service stops.
+  const others = touched
+    .filter(({ service }) => !added.includes(service))
+    .filter(
+      (each) => reached.includes(each) || added.some((service) => sharesFile(service, each.service, change)),
+    );
   // The node's own hooks have no paths, so nothing shows that a first activation left anything to load.
   if (change.hasActivated || hasHook(change.node, 'rollback')) yield reloadStep(change.node);
-  yield* removeAdded(
-    added.map(({ service }) => service),
-    rollback,
-  );
-  for (const step of reloadSteps(others, change)) yield step;
-  // A service that has worked before is no suspect, because the site may just be down.
-  const suspects = others
-    .map(({ service }) => service)
-    .filter((service) => hasHook(service, 'deactivate') && originOf(service, change) === 'MACHINE');
-  if (rollback.canProbe) yield* regainConnection(suspects);
+  yield* removeAdded(added, rollback);
+  yield* reload(reloadSteps(others, change));
+  if (!rollback.canProbe) return;
+  yield* regainConnection(others.filter((each) => isSuspect(each, change)).map(({ service }) => service));
 }
 
 /** A `rollback` hook takes precedence, and `deactivate` follows it only if the node is cut off. */
@@ -93,6 +96,17 @@ function* removeAdded(added: readonly Service[], { canProbe }: Rollback): Plan {
   const stoppable = withRollback.filter((service) => hasHook(service, 'deactivate'));
   if (!canProbe || stoppable.length === 0 || (yield* isConnected())) return;
   for (const service of stoppable.toReversed()) yield stopStep(service);
+}
+
+/** Repeats a failed hook once if another has followed it, because that one may have freed a port or started a dependency. */
+function* reload(steps: readonly HookStep[]): Plan {
+  const failed: HookStep[] = [];
+  const repeated: HookStep[] = [];
+  for (const step of steps) {
+    if ((yield step) === 'FAILED') failed.push(step);
+    else if (isConfigured(step)) repeated.push(...failed.splice(0));
+  }
+  for (const step of repeated) yield step;
 }
 
 /** Passes on a plan's steps, and returns the results of its hooks. A hook that is not configured succeeds without a step. */
@@ -107,24 +121,32 @@ function* collectResults(plan: Plan): Plan<HookResult[]> {
   return results;
 }
 
-/** A service without `activate` loads its files by itself. */
-function mayHaveLoaded(service: Service, { started, hasRebooted }: Rollback): boolean {
-  return (
-    hasRebooted || !hasHook(service, 'activate') || started.some((step) => step.service === service.name)
-  );
+/** A service can also load its files without a hook: at boot, or by watching them. */
+function wasReached({ service, isStopped }: TouchedService, { started, hasRebooted }: Rollback): boolean {
+  if (hasRebooted || started.some((step) => step.service === service.name)) return true;
+  return !isStopped && !hasHook(service, 'activate');
 }
 
-/** Returns one step for each service, in the order of the settings. Dropped services come last. */
+/** A service that has worked before, under any name, is no suspect, because the site may just be down. */
+function isSuspect({ service, predecessors }: TouchedService, change: Change): boolean {
+  if (predecessors.length > 0 || originOf(service, change) !== 'MACHINE') return false;
+  return hasHook(service, 'deactivate') && hasHook(service, 'activate');
+}
+
+/** Returns one step for each service, first for the added ones, and then in the order in which the others have worked. */
 function reloadSteps(reached: readonly TouchedService[], change: Change): HookStep[] {
   const steps = reached.flatMap((touched) => reloadStepsOf(touched, change));
-  const names = new Set([...change.after, ...change.before].map(({ name }) => name));
-  return [...names].flatMap((name) => steps.find(({ service }) => service.name === name) ?? []);
+  const added = change.after.filter(({ name }) => findService(change.before, name) === undefined);
+  return [...added, ...change.before].flatMap(
+    ({ name }) => steps.find(({ service }) => service.name === name) ?? [],
+  );
 }
 
 /** Prefers the earlier definitions, because the new hooks may have caused the failure. */
 function reloadStepsOf({ service, isStopped, predecessors }: TouchedService, change: Change): HookStep[] {
   // The rollback hook of a dropped service may be the one that stopped it.
-  if (isStopped) return [loadStep(service)];
+  if (isStopped && (hasHook(service, 'activate') || stopHookOf(service) === 'rollback'))
+    return [loadStep(service)];
   const earlier = findService(change.before, service.name);
   const isRenamed = earlier === undefined && predecessors.length > 0;
   const own = isRenamed && !hasHook(service, 'rollback') ? [] : [earlier ?? service];

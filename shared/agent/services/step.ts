@@ -19,8 +19,11 @@ export interface HookStep {
 /** PROBE succeeds if the node can connect to its site. */
 export type Step = HookStep | { readonly action: 'PROBE' };
 
-/** UNKNOWN: a reboot or a crash has interrupted the hook. */
-export const outcomes = ['SUCCEEDED', 'FAILED', 'UNKNOWN'] as const;
+/**
+ * A hook can end without a result. After REBOOTED, the machine has started its services with the files on disk, so a check
+ * can decide. After KILLED, a check could pass for a daemon that still has the old ones.
+ */
+export const outcomes = ['SUCCEEDED', 'FAILED', 'REBOOTED', 'KILLED'] as const;
 export type Outcome = (typeof outcomes)[number];
 
 export interface Result {

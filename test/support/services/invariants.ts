@@ -35,7 +35,7 @@ export function expectServicesToMatchFiles({ machine, before, attempted, wasCurr
 
 /** With working hooks that can stop each service, neither bad content nor an outage nor a killed agent leaves a problem. */
 export function expectNoFalseAlarm({ machine, round, before, attempted, earlierProblems }: Step): void {
-  if (round.fault !== undefined || round.crash?.kind === 'POWER_CUT' || earlierProblems.length > 0) return;
+  if (round.fault !== undefined || losesHook(round) || earlierProblems.length > 0) return;
   if ([...before, ...attempted].some((entry) => entry?.deactivate === false)) return;
   if (machine.daemons.some(({ traits }, index) => traits.isSticky && attempted[index]?.content === 'block'))
     return;
@@ -52,7 +52,7 @@ export function expectProblemsToPersist({ machine, earlierProblems }: Step): voi
 
 /** The node regains its connection if the site is up, and the hooks that can end the block work. */
 export function expectConnection({ machine, round, before, attempted }: Step): void {
-  if (round.fault !== undefined || round.outage !== undefined || round.crash?.kind === 'POWER_CUT') return;
+  if (round.fault !== undefined || round.outage !== undefined || losesHook(round)) return;
   const canUnblock = machine.daemons.every(({ traits }, index) => {
     const entry = attempted[index];
     return entry?.content !== 'block' || (entry.deactivate && !(traits.isSticky && before[index]));
@@ -91,4 +91,8 @@ export function expectNoRepeatedActivation({ machine, before, attempted }: Step)
     .map(({ daemon }) => daemon)
     .filter((index) => (before[index] ?? attempted[index])?.alias === attempted[index]?.alias);
   expect(activated).toEqual([...new Set(activated)]);
+}
+
+function losesHook({ crash }: Round): boolean {
+  return crash !== undefined && crash.kind !== 'KILL';
 }

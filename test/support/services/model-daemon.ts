@@ -32,7 +32,8 @@ export class ModelDaemon {
 
   /** Returns true if the hook exits with 0. */
   runHook(hook: string, directory: string): boolean {
-    if (hook === 'check') return this.isCurrent && this.state.directory === directory;
+    // If activate proves the load, a check only has to show that the daemon answers.
+    if (hook === 'check') return this.traits.style === 'SILENT' ? this.isCurrent : this.isRunning;
     const hasFiles = contentOf(directory) !== '';
     if (hook === 'deactivate' || (hook === 'rollback' && !hasFiles)) {
       this.state = { loaded: undefined, directory: undefined, isBlocking: false };

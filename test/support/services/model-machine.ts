@@ -38,7 +38,7 @@ export class ModelMachine extends LinuxAgentHarness {
   #version = 0;
   #onMoment = () => {};
   /** The progress file and the exit code of a hook that is running. */
-  #runningHook: { readonly path: string; readonly code: number } | undefined;
+  #runningHook: { readonly path: string; readonly code: number; undo(): void } | undefined;
 
   constructor(traits: readonly DaemonTraits[], kernel: Kernel) {
     super();
@@ -113,7 +113,9 @@ export class ModelMachine extends LinuxAgentHarness {
       if (moment === chosen) crash = this.#save('crash');
     });
     crash();
-    await (round.crash.kind === 'KILL' ? this.#finishHook() : this.#cutPower());
+    if (round.crash.kind === 'KILL') this.#finishHook();
+    else this.#killHook();
+    if (round.crash.kind === 'POWER_CUT') await this.#cutPower();
     afterCrash();
     await this.boot();
     return calls;
@@ -156,10 +158,15 @@ export class ModelMachine extends LinuxAgentHarness {
   }
 
   async #cutPower(): Promise<void> {
-    this.#runningHook = undefined;
     this.#kernel.bootId += '+';
     await recoverCommand({ state_dir: this.stateDir }, () => {});
     for (const daemon of this.daemons) daemon.reboot();
+  }
+
+  /** Every other hook is killed before it has had its effect. */
+  #killHook(): void {
+    if (this.calls.length % 2 === 0) this.#runningHook?.undo();
+    this.#runningHook = undefined;
   }
 
   /** A hook outlives the agent that started it. */
@@ -181,10 +188,12 @@ export class ModelMachine extends LinuxAgentHarness {
     const call = { daemon: Number(index), hook, hasNewFiles: this.hasNewFiles };
     this.#onMoment();
     this.calls.push(call);
+    const daemon = this.daemons[call.daemon] as ModelDaemon;
+    const { state } = daemon;
     const code = this.#runHook(call, directory) ? 0 : 1;
     if (progressFile !== undefined) {
       appendFileSync(progressFile, '0\n');
-      this.#runningHook = { path: progressFile, code };
+      this.#runningHook = { path: progressFile, code, undo: () => Object.assign(daemon, { state }) };
     }
     this.#onMoment();
     this.#finishHook();

@@ -43,7 +43,7 @@ export interface Round {
   /** The site is down until this many hooks other than checks have followed the rollback. */
   readonly outage: number | undefined;
   /** `at` selects one of the moments of the uninterrupted run. */
-  readonly crash: { readonly kind: 'KILL' | 'POWER_CUT'; readonly at: number } | undefined;
+  readonly crash: { readonly kind: 'KILL' | 'KILL_WITH_HOOK' | 'POWER_CUT'; readonly at: number } | undefined;
 }
 
 export interface Scenario {
@@ -84,7 +84,14 @@ const round = fc.record({
     2,
   ),
   outage: sometimes(fc.nat(16), 1, 5),
-  crash: sometimes(fc.record({ kind: fc.constantFrom('KILL', 'POWER_CUT'), at: fc.nat(999) }), 2, 1),
+  crash: sometimes(
+    fc.record({
+      kind: fc.constantFrom('KILL', 'KILL', 'KILL_WITH_HOOK', 'POWER_CUT', 'POWER_CUT'),
+      at: fc.nat(999),
+    }),
+    2,
+    1,
+  ),
 });
 
 export const scenarios: fc.Arbitrary<Scenario> = fc.noBias(

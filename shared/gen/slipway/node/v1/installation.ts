@@ -128,7 +128,7 @@ export interface UnstoppedService {
   /**
    * NOT_STOPPED: the run dropped the service, and could not stop it. An unset or unknown value means the same.
    * NOT_RESTORED: the run was rolled back, and the service could neither load the restored files nor be stopped.
-   * UNVERIFIED: a reboot or a crash interrupted the hook, and no check has verified its result.
+   * UNVERIFIED: the hook was interrupted, and its result is unknown.
    */
   problem?: string | undefined;
 }
