@@ -97,6 +97,8 @@ const hookRunSchema = z.object({
   ),
   vacant_paths: z.array(z.string()),
   steps: stepsSchema,
+  /** The changed files that may have been read. Set before the files are restored, unless the disk is full. */
+  exposed: z.array(z.string()).optional(),
   /** Set once the files are restored. */
   rollback: z.object({ has_rebooted: z.boolean(), steps: stepsSchema }).optional(),
 });

@@ -77,6 +77,24 @@ test('deletes a value with the last file that holds it', async () => {
   expect(node.manifest).not.toContain('known_secrets');
 });
 
+test("masks a dropped secret that a failed hook has printed, because a daemon's log can still have it", async () => {
+  const node = new Node();
+  node.services = {
+    ...node.services,
+    app: {
+      paths: [join(node.allowed, 'app')],
+      activate: 'cat $APP/app/env >>$ROOT/seen; cat $ROOT/seen; false',
+      rollback: 'true',
+    },
+  };
+  await node.deliver('first-planted');
+  await node.deliver(undefined);
+  await node.deliver(undefined);
+  writeFileSync(join(node.root, 'broken'), '');
+  await node.deliver(undefined);
+  expect(await node.failure()).toContain('saw PASSWORD=[secret]');
+});
+
 test('keeps a value while a dropped file that was left in place holds it', async () => {
   const node = new Node();
   node.write('app/env', "the machine's own");

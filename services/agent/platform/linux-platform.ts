@@ -19,6 +19,7 @@ import {
   type CommittedConfiguration,
   configurationIdOf,
   initialState,
+  type NodeState,
   withdrawConfiguration,
 } from '../../../shared/agent/state/node-state.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
@@ -54,7 +55,7 @@ import { assertStaysUnmanaged, type Management, withServicePaths } from './manag
 import { restorableOriginals } from './originals.js';
 import { earlierAttributesOf } from './overrides.js';
 import { linksIn } from './paths.js';
-import { withholdOutput } from './private-output.js';
+import { readWithheldOutput, withholdOutput } from './private-output.js';
 import type { SiteProbe } from './reconnect.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
 import type { ServiceSettings } from './service.js';
@@ -330,11 +331,12 @@ export class LinuxPlatform implements Platform {
   }
 
   async #reviewSecrets(store: NodeStore): Promise<void> {
-    const { secret_paths: installed = [], new_secret_paths: attempted = [] } = readJournal(
-      this.#options.config.state_dir,
-    );
+    const { state_dir: stateDir } = this.#options.config;
+    const { secret_paths: installed = [], new_secret_paths: attempted = [] } = readJournal(stateDir);
+    const review = (state: NodeState) =>
+      reviewSecrets(state, [...installed, ...attempted], readWithheldOutput(stateDir));
     // The agent must also start on a full disk. The next start tries again.
-    await store.save((state) => reviewSecrets(state, [...installed, ...attempted])).catch(() => {});
+    await store.save(review).catch(() => {});
   }
 
   /** Merges each service's paths from its local, installed and latest definitions. It may read a secret below any of them. */

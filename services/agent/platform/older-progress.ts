@@ -17,9 +17,8 @@ import { machineStart, ProgressFile } from './progress-file.js';
 type Definitions = Pick<Change, 'node' | 'before' | 'after'>;
 
 const succeeded: Result = { outcome: 'SUCCEEDED' };
-/** The older agent would let a check decide. */
 const interrupted: Result = {
-  outcome: 'REBOOTED',
+  outcome: 'KILLED',
   message: 'an older agent did not record the result of the hook',
 };
 

@@ -5,6 +5,7 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
 import { resetState } from '../control/state-dir.js';
 import { stateEntries } from '../control/state-entries.js';
+import { hasBeenRead } from './file-reads.js';
 import { readJournal } from './journal.js';
 
 const wait = { timeout: 30_000 };
@@ -136,6 +137,19 @@ describe('a failure', wait, () => {
     await node.provision(node.files());
     expect(node.takeTrace().split(' node.rollback ')[1]).toBe(
       'b.deactivate a.activate c.activate a.check c.check node.check',
+    );
+  });
+
+  test('reloads a service whose hook had not started only if something has read its new file', async ({
+    skip,
+  }) => {
+    const node = new Node();
+    await node.provision(node.files('old'));
+    skip(hasBeenRead(join(node.allowed, 'a/f')) === undefined, 'the file system records no access times');
+    node.setHooks({ 'a.activate': 'sleep 0.1; cat $APP/c/f; false' });
+    await node.provision(node.files());
+    expect(node.takeTrace().split(' node.rollback ')[1]).toBe(
+      'a.rollback c.activate a.check c.check node.check',
     );
   });
 

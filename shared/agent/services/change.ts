@@ -106,11 +106,7 @@ export function owns({ paths }: Service, path: string): boolean {
   return paths.some((directory) => isWithin(path, directory));
 }
 
-export function sharesFile(first: Service, second: Service, change: Change): boolean {
-  return filesOf(first, change).some(({ path }) => owns(second, path));
-}
-
-function filesOf(service: Service, { files }: Change): FileChange[] {
+export function filesOf(service: Service, { files }: Change): FileChange[] {
   return files.filter(({ path }) => owns(service, path));
 }
 

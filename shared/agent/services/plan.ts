@@ -10,11 +10,12 @@
 
 import {
   type Change,
+  filesOf,
   findService,
   hasHook,
   originOf,
+  owns,
   type Service,
-  sharesFile,
   stopHookOf,
   type TouchedService,
   touchedServices,
@@ -27,6 +28,8 @@ export interface Rollback {
   readonly started: readonly StepRecord[];
   /** True if the machine has booted with the new files, so that any service may have loaded them. */
   readonly hasRebooted: boolean;
+  /** The changed files that a daemon may have read without its service's hook, as when systemd restarts it with another. */
+  readonly exposed: readonly string[];
   /** True if the node can test its connection to the site. */
   readonly canProbe: boolean;
 }
@@ -70,20 +73,22 @@ function* rollBack(change: Change, rollback: Rollback): Plan {
 /** Continues after a failure, so that one service cannot keep the others from being restored. */
 function* restore(change: Change, rollback: Rollback): Plan {
   const touched = touchedServices(change);
-  const reached = touched.filter((each) => wasReached(each, rollback));
-  const added = reached
-    .filter(({ service, isStopped }) => !isStopped && originOf(service, change) === 'NEW')
+  const isNew = ({ service, isStopped }: TouchedService) => !isStopped && originOf(service, change) === 'NEW';
+  const added = touched
+    .filter((each) => isNew(each) && wasReached(each, rollback))
     .map(({ service }) => service);
-  // Services with a common file can be one daemon, which the removal of the added service stops.
+  // Services with a common file can be one daemon, which the removal of an added service stops.
+  const exposed = [
+    ...rollback.exposed,
+    ...added.flatMap((service) => filesOf(service, change).map(({ path }) => path)),
+  ];
   const others = touched
-    .filter(({ service }) => !added.includes(service))
-    .filter(
-      (each) => reached.includes(each) || added.some((service) => sharesFile(service, each.service, change)),
-    );
+    .filter((each) => !isNew(each))
+    .filter((each) => wasReached(each, rollback) || exposed.some((path) => owns(each.service, path)));
   // The node's own hooks have no paths, so nothing shows that a first activation left anything to load.
   if (change.hasActivated || hasHook(change.node, 'rollback')) yield reloadStep(change.node);
   yield* removeAdded(added, rollback);
-  yield* reload(reloadSteps(others, change));
+  yield* reload(reloadSteps(others, change, rollback));
   if (!rollback.canProbe) return;
   yield* regainConnection(others.filter((each) => isSuspect(each, change)).map(({ service }) => service));
 }
@@ -122,9 +127,13 @@ function* collectResults(plan: Plan): Plan<HookResult[]> {
 }
 
 /** A service can also load its files without a hook: at boot, or by watching them. */
-function wasReached({ service, isStopped }: TouchedService, { started, hasRebooted }: Rollback): boolean {
-  if (hasRebooted || started.some((step) => step.service === service.name)) return true;
+function wasReached({ service, isStopped }: TouchedService, rollback: Rollback): boolean {
+  if (rollback.hasRebooted || hasStarted(service, rollback)) return true;
   return !isStopped && !hasHook(service, 'activate');
+}
+
+function hasStarted({ name }: Service, { started }: Rollback): boolean {
+  return started.some((step) => step.service === name);
 }
 
 /** A service that has worked before, under any name, is no suspect, because the site may just be down. */
@@ -134,8 +143,8 @@ function isSuspect({ service, predecessors }: TouchedService, change: Change): b
 }
 
 /** Returns one step for each service, first for the added ones, and then in the order in which the others have worked. */
-function reloadSteps(reached: readonly TouchedService[], change: Change): HookStep[] {
-  const steps = reached.flatMap((touched) => reloadStepsOf(touched, change));
+function reloadSteps(reached: readonly TouchedService[], change: Change, rollback: Rollback): HookStep[] {
+  const steps = reached.flatMap((touched) => reloadStepsOf(touched, change, rollback));
   const added = change.after.filter(({ name }) => findService(change.before, name) === undefined);
   return [...added, ...change.before].flatMap(
     ({ name }) => steps.find(({ service }) => service.name === name) ?? [],
@@ -143,11 +152,18 @@ function reloadSteps(reached: readonly TouchedService[], change: Change): HookSt
 }
 
 /** Prefers the earlier definitions, because the new hooks may have caused the failure. */
-function reloadStepsOf({ service, isStopped, predecessors }: TouchedService, change: Change): HookStep[] {
+function reloadStepsOf(
+  { service, isStopped, predecessors }: TouchedService,
+  change: Change,
+  rollback: Rollback,
+): HookStep[] {
   // The rollback hook of a dropped service may be the one that stopped it.
   if (isStopped && (hasHook(service, 'activate') || stopHookOf(service) === 'rollback'))
     return [loadStep(service)];
   const earlier = findService(change.before, service.name);
+  // A rollback hook may expect that `activate` has run.
+  const onlyReloads = !hasStarted(service, rollback) && originOf(service, change) === 'DELIVERED';
+  if (onlyReloads && earlier !== undefined && hasHook(earlier, 'activate')) return [loadStep(earlier)];
   const isRenamed = earlier === undefined && predecessors.length > 0;
   const own = isRenamed && !hasHook(service, 'rollback') ? [] : [earlier ?? service];
   return [...own, ...predecessors].map(reloadStep);

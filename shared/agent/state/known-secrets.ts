@@ -2,7 +2,8 @@
 //
 // Each configuration adds its values, because a rollback brings the old files back after the hooks have seen the new ones.
 // Once a configuration is installed and no other file holds a secret, the agent deletes the secrets that this configuration
-// lacks. It keeps a few earlier values of the others, which a daemon or its log may still have after a rotation.
+// lacks. It keeps a few earlier values of the others, which a daemon or its log may still have after a rotation. It also
+// keeps any value that a failed hook has printed: a daemon's log then has it too, and so does the agent's own disk.
 
 import type { ActivationFailure } from '../../model/activation-failure.js';
 import type { RunId } from '../../model/identity.js';
@@ -10,6 +11,7 @@ import { fitsSecretLimits, type NamedSecret, type SecretUse } from '../../model/
 import { configurationIdOf, type NodeState } from './node-state.js';
 
 const valuesPerName = 4;
+const minQuotedLength = 8;
 /** The agent keeps as many values as this number of the largest configurations have. */
 const maxConfigurations = 8;
 
@@ -31,9 +33,10 @@ export function rememberSecrets(state: NodeState, runId: RunId, use: SecretUse |
  * Notes the secrets that an older agent has installed without their values, and deletes the values that are obsolete.
  *
  * @param paths the files that hold a secret, or did so in the latest activation
+ * @param withheldOutput the output of failed hooks that the node keeps
  * @returns the same object if nothing changes
  */
-export function reviewSecrets(state: NodeState, paths: readonly string[]): NodeState {
+export function reviewSecrets(state: NodeState, paths: readonly string[], withheldOutput: string): NodeState {
   const { knownSecrets: known, configuration, pending } = state;
   if (known === undefined) {
     const hasSecrets = paths.length > 0 || [configuration, pending].some((each) => each?.secretPaths?.length);
@@ -43,10 +46,11 @@ export function reviewSecrets(state: NodeState, paths: readonly string[]): NodeS
     return state;
   if (!paths.every((path) => configuration.secretPaths?.includes(path))) return state;
   const { names } = known.latest;
-  if (names?.length === 0 && paths.length === 0) return { ...state, knownSecrets: undefined };
-  const values = (names ?? []).flatMap((name) =>
+  const recent = (names ?? []).flatMap((name) =>
     known.values.filter((each) => each.name === name).slice(0, valuesPerName),
   );
+  const values = known.values.filter((each) => recent.includes(each) || isQuoted(each, withheldOutput));
+  if (names?.length === 0 && paths.length + values.length === 0) return { ...state, knownSecrets: undefined };
   return { ...state, knownSecrets: { values, isComplete: names !== undefined } };
 }
 
@@ -57,6 +61,15 @@ export function reportedFailure({
 }: NodeState): ActivationFailure | undefined {
   if (activationFailure === undefined || !knownSecrets?.isComplete) return activationFailure;
   return { ...activationFailure, secretsMasked: true };
+}
+
+/** A daemon can quote one word or line of a value. */
+function isQuoted({ value }: NamedSecret, output: string): boolean {
+  const words = value
+    .reveal()
+    .split(/\s+/)
+    .filter((word) => word.length >= minQuotedLength);
+  return [value.reveal(), ...words].some((text) => output.includes(text));
 }
 
 function isSame(a: NamedSecret, b: NamedSecret): boolean {

@@ -62,7 +62,10 @@ export const serviceCases: readonly FindingCase[] = [
         { managed: true },
       );
       await node.setProfile();
-      await site.run('update', node.identity);
+      expect(await site.cli('update', node.identity)).toMatchObject({
+        code: 0,
+        out: expect.stringContaining(`may not match its files on ${node.identity}`),
+      });
     },
     commands: ['update'],
   },
