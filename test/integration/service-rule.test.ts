@@ -44,9 +44,6 @@ vi.mock('../../services/agent/platform/facts.js', async (importOriginal) => ({
   readFactsJson: async () => '{}',
 }));
 
-// The model's own copies and comparisons would count as reads. No daemon reads its files without a hook or a boot.
-vi.mock('../../services/agent/platform/file-reads.js', () => ({ hasBeenRead: () => false }));
-
 // The model's power cut loses no data, so it needs no disk.
 vi.stubEnv('TMPDIR', '/dev/shm');
 

@@ -287,7 +287,6 @@ export class Activation {
   async #rollBack(transaction: Transaction): Promise<void> {
     const { log } = this.#options;
     this.#serviceRun.killHooks();
-    this.#serviceRun.noteExposedFiles();
     const { run_id: runId, failure = 'activation failed, and the cause could not be recorded' } = transaction;
     const unrestored = restoreFiles(transaction, this.#stateDir, this.#warnAbout);
     pruneOriginals(this.#journal, this.#stateDir);

@@ -29,6 +29,7 @@ export function describeFiles(
     .map(
       ([index, change]): FileChange => ({
         path: change.path,
+        existed: change.action !== 'CREATE',
         wasDelivered: delivered.has(change.path),
         isDelivered: change.action !== 'REMOVE' && change.original === undefined,
         isChanged: isChanged(change, index),
@@ -36,7 +37,15 @@ export function describeFiles(
     );
   const removed = journal.created
     .filter((path) => isOwned(path) && displaced.some((obstacle) => isWithin(path, obstacle)))
-    .map((path): FileChange => ({ path, wasDelivered: true, isDelivered: false, isChanged: true }));
+    .map(
+      (path): FileChange => ({
+        path,
+        existed: true,
+        wasDelivered: true,
+        isDelivered: false,
+        isChanged: true,
+      }),
+    );
   const paths = new Set(services.flatMap((service) => service.paths));
   return {
     files: [...written, ...removed],

@@ -90,6 +90,7 @@ const hookRunSchema = z.object({
   files: z.array(
     z.object({
       path: z.string(),
+      existed: z.boolean(),
       wasDelivered: z.boolean(),
       isDelivered: z.boolean(),
       isChanged: z.boolean(),
@@ -97,8 +98,6 @@ const hookRunSchema = z.object({
   ),
   vacant_paths: z.array(z.string()),
   steps: stepsSchema,
-  /** The changed files that may have been read. Set before the files are restored, unless the disk is full. */
-  exposed: z.array(z.string()).optional(),
   /** Set once the files are restored. */
   rollback: z.object({ has_rebooted: z.boolean(), steps: stepsSchema }).optional(),
 });

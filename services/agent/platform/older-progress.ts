@@ -81,15 +81,18 @@ function readActivation(
 }
 
 /** The result of an activate hook is in its progress file. A stop's failure is in the list of problems, unless it was interrupted. */
-function startedSteps(
-  journal: Journal,
-  { node, before, after }: Definitions,
-  stateDir: string,
-): StepRecord[] {
+function startedSteps(journal: Journal, definitions: Definitions, stateDir: string): StepRecord[] {
+  const { node, before, after } = definitions;
   const started = after.filter(({ name }) => new ProgressFile(stateDir, name).exists);
   const stopped = before.filter(({ name }) => journal.stopped_services?.includes(name));
   return [
-    ...[node, ...started].map(({ name }): StepRecord => ({ service: name, hook: 'activate' })),
+    { service: node.name, hook: 'activate' },
+    ...started.map(({ name }): StepRecord => {
+      const hook = new ProgressFile(stateDir, name).read();
+      const precedesStop =
+        hook.state === 'EXITED' && hook.exitCode === 0 && droppedServices(definitions).length > 0;
+      return { service: name, hook: 'activate', result: precedesStop ? beforeStop(name) : undefined };
+    }),
     ...stopped.map((service): StepRecord => {
       const problem = journal.unstopped_services?.find(({ name }) => name === service.name);
       const unlessFailed = service.name === journal.stopped_services?.at(-1) ? interrupted : succeeded;
@@ -99,7 +102,7 @@ function startedSteps(
   ];
 }
 
-/** The transaction is gone, so each started service's first directory stands for its changed files. */
+/** The transaction is gone, so the first directory of each started or dropped service stands for its changed files. */
 function readRollback(runId: string, journal: Journal, definitions: Definitions, stateDir: string): HookRun {
   const { node, before, after } = definitions;
   const steps = startedSteps(journal, definitions, stateDir);
@@ -108,10 +111,14 @@ function readRollback(runId: string, journal: Journal, definitions: Definitions,
   const changes = installed.map((path) => ({ path, action: 'REPLACE' }) as const);
   const transaction = { changes, displaced: [], directories: [] };
   const { files, vacant_paths } = describeFiles(transaction, journal, [...before, ...after], () => false);
-  const changed = started.flatMap((service) =>
-    service.paths
-      .slice(0, 1)
-      .map((path) => ({ path, wasDelivered: false, isDelivered: after.includes(service), isChanged: true })),
+  const changed = [...started, ...droppedServices(definitions)].flatMap((service) =>
+    service.paths.slice(0, 1).map((path) => ({
+      path,
+      existed: false,
+      wasDelivered: false,
+      isDelivered: after.includes(service),
+      isChanged: true,
+    })),
   );
   const due = [
     ...(journal.services_to_restore ?? []),
@@ -132,6 +139,18 @@ function readRollback(runId: string, journal: Journal, definitions: Definitions,
       has_rebooted: false,
       steps: [node, ...restored].map((each) => restoreRecord(each, journal, node)),
     },
+  };
+}
+
+function droppedServices({ before, after }: Definitions): Service[] {
+  return before.filter(({ name }) => findService(after, name) === undefined);
+}
+
+/** An older agent stops the dropped services last, and one of them can be the same daemon. */
+function beforeStop(service: string): Result {
+  return {
+    outcome: 'KILLED',
+    message: `services.${service}.activate ran before a dropped service was stopped`,
   };
 }
 

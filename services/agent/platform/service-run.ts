@@ -10,11 +10,10 @@ import {
   type Verdict,
 } from '../../../shared/agent/services/verdicts.js';
 import { maxServices } from '../../../shared/agent/state/managed-settings.js';
-import { ignoreErrors, messageOf } from '../../../shared/errors.js';
+import { messageOf } from '../../../shared/errors.js';
 import { clip } from '../../../shared/text.js';
 import { describeFiles } from './describe-files.js';
 import { maxSummaryBytes } from './failure-text.js';
-import { hasBeenRead } from './file-reads.js';
 import { changesFile } from './file-transaction.js';
 import type { HookRunner, HookRunnerOptions } from './hook-runner.js';
 import type { HookRun, Journal, JournalAccess, Transaction } from './journal.js';
@@ -94,16 +93,6 @@ export class ServiceRun {
     for (const { service, result } of steps) if (result === undefined) this.#runner.kill(service);
   }
 
-  /** Notes the new files that have been read. Call it before they are restored. */
-  noteExposedFiles(): void {
-    const { hook_run: run } = this.#journal.read();
-    if (run === undefined || run.exposed !== undefined) return;
-    // The rollback must also run on a full disk.
-    ignoreErrors(() =>
-      this.#journal.record({ hook_run: { ...run, exposed: exposedFiles(run, hasBeenRead) } }),
-    );
-  }
-
   /** Returns the changes to the journal that must accompany the end of a transaction whose files are restored. */
   startOfRollback({ run_id: runId, phase }: Transaction): Partial<Journal> {
     const { hook_run: run, unstopped_services: problems } = this.#journal.read();
@@ -129,7 +118,6 @@ export class ServiceRun {
     const plan = planSteps(change, {
       started: run.steps,
       hasRebooted: rollback.has_rebooted,
-      exposed: run.exposed ?? exposedFiles(run, () => undefined),
       canProbe: timeoutMs !== undefined && this.#options.probe !== undefined,
     });
     const results = await runPlan(plan, this.#runner, {
@@ -198,11 +186,4 @@ export class ServiceRun {
         );
     }
   }
-}
-
-/** Without evidence, only a file that Slipway delivered before counts, because a reload could start a new service. */
-function exposedFiles({ files }: HookRun, isRead: typeof hasBeenRead): string[] {
-  return files
-    .filter(({ path, isChanged, wasDelivered }) => isChanged && (isRead(path) ?? wasDelivered))
-    .map(({ path }) => path);
 }

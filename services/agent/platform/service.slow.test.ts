@@ -5,7 +5,6 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
 import { resetState } from '../control/state-dir.js';
 import { stateEntries } from '../control/state-entries.js';
-import { hasBeenRead } from './file-reads.js';
 import { readJournal } from './journal.js';
 
 const wait = { timeout: 30_000 };
@@ -140,17 +139,13 @@ describe('a failure', wait, () => {
     );
   });
 
-  test('reloads a service whose hook had not started only if something has read its new file', async ({
-    skip,
-  }) => {
+  test("reloads a service whose hook had not started if it had a file before, because another's hook can restart it", async () => {
     const node = new Node();
-    await node.provision(node.files('old'));
-    skip(hasBeenRead(join(node.allowed, 'a/f')) === undefined, 'the file system records no access times');
-    node.setHooks({ 'a.activate': 'sleep 0.1; cat $APP/c/f; false' });
+    await node.provision({ files: [node.file('b/f', 'old')] });
+    node.write('c/other', 'own');
+    node.setHooks({ 'a.activate': 'false' });
     await node.provision(node.files());
-    expect(node.takeTrace().split(' node.rollback ')[1]).toBe(
-      'a.rollback c.activate a.check c.check node.check',
-    );
+    expect(node.takeTrace().split(' node.rollback ')[1]).toBe('a.rollback b.activate b.check node.check');
   });
 
   test('of a rollback makes the next provisioning run the hooks of that service, although its files are unchanged', async () => {
@@ -279,7 +274,8 @@ describe("a failing hook's output", () => {
       return await node.failure();
     };
     expect(`${await fail()}${await fail()}`).not.toContain('planted');
-    expect(readFileSync(join(node.stateDir, 'hook-failures.log'), 'utf8').match(/planted/g)).toHaveLength(4);
+    // Each rollback repeats its hook after those of the other services.
+    expect(readFileSync(join(node.stateDir, 'hook-failures.log'), 'utf8').match(/planted/g)).toHaveLength(6);
     node.setHooks({});
     await node.provision(node.files('3'));
     expect(await fail()).toContain('planted');

@@ -28,7 +28,7 @@ export async function simulateHooks(before: Content, after: Content, fails: bool
     started = records;
   });
   if (!fails) return hooks;
-  const rollback = planSteps(change, { started, hasRebooted: false, exposed: [], canProbe: false });
+  const rollback = planSteps(change, { started, hasRebooted: false, canProbe: false });
   return [...hooks, ...(await run(rollback, false, () => {}))];
 }
 
@@ -48,6 +48,7 @@ function changeOf(before: Content, after: Content): Change {
   const files = [...new Set([...old.keys(), ...next.keys()])].map(
     (path): FileChange => ({
       path,
+      existed: old.has(path),
       wasDelivered: old.has(path),
       isDelivered: next.has(path),
       isChanged: old.get(path) !== next.get(path),

@@ -16,6 +16,8 @@ export interface Service {
 /** A file of the old configuration, of the new one, or of both. Journals keep it whole, so property names are a stored format. */
 export interface FileChange {
   readonly path: string;
+  /** True if it was on disk before the change. */
+  readonly existed: boolean;
   /** True if an earlier configuration has installed it. */
   readonly wasDelivered: boolean;
   /** False if the change removes it, or restores the machine's original. */

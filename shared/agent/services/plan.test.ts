@@ -13,9 +13,15 @@ const service = (name: string, path: string, daemon = name): Service => ({
   commands: { activate: `restart ${daemon}`, deactivate: `stop ${daemon}` },
 });
 
-const kept = (path: string) => ({ path, wasDelivered: true, isDelivered: true, isChanged: false });
+const kept = (path: string) => ({
+  path,
+  existed: true,
+  wasDelivered: true,
+  isDelivered: true,
+  isChanged: false,
+});
 const edited = (path: string) => ({ ...kept(path), isChanged: true });
-const added = (path: string) => ({ ...edited(path), wasDelivered: false });
+const added = (path: string) => ({ ...edited(path), existed: false, wasDelivered: false });
 const removed = (path: string) => ({ ...edited(path), isDelivered: false });
 
 const node = { name: '(node)', paths: [], commands: {} };
@@ -106,9 +112,7 @@ test.each<[string, Pick<Change, 'before' | 'after' | 'files'>, string, string]>(
   const change = changeOf(given);
   const started = hooksOf(planSteps(change));
   expect(format(started)).toBe(activation);
-  expect(
-    format(hooksOf(planSteps(change, { started, hasRebooted: false, exposed: [], canProbe: false }))),
-  ).toBe(rollback);
+  expect(format(hooksOf(planSteps(change, { started, hasRebooted: false, canProbe: false })))).toBe(rollback);
 });
 
 /** Rolls a change back after the given hooks, while the site is down. */
@@ -118,7 +122,7 @@ async function rollBack(change: Change, hooks: string, succeeds = (_step: HookSt
     .map((each) => ({ service: each.split('.')[0], hook: each.split('.')[1] }) as StepRecord);
   const run = async (step: HookStep) => ({ outcome: succeeds(step) ? 'SUCCEEDED' : 'FAILED' }) as const;
   const runner = { prepare: () => {}, run, check: run, probe: async () => false };
-  const plan = planSteps(change, { started, hasRebooted: false, exposed: [], canProbe: true });
+  const plan = planSteps(change, { started, hasRebooted: false, canProbe: true });
   const results = await runPlan(plan, runner, { records: [], save: () => {} });
   const { problems } = judgeRollback(change, started, results);
   return [

@@ -5,7 +5,7 @@
 // it starts each of them again, and leaves it stopped only if it cuts the node off a second time.
 
 import type { Service } from './change.js';
-import type { Plan } from './step.js';
+import { loadStep, type Plan } from './step.js';
 
 /**
  * Plans nothing but a probe if the node is connected.
@@ -42,7 +42,7 @@ function* startHarmless(services: readonly Service[], stopped: Set<Service>): Pl
 }
 
 function* start(service: Service, stopped: Set<Service>): Plan {
-  if (stopped.delete(service)) yield { action: 'LOAD', service, hook: 'activate' };
+  if (stopped.delete(service)) yield loadStep(service);
 }
 
 function* stop(service: Service, stopped: Set<Service>): Plan {

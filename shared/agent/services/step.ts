@@ -1,6 +1,6 @@
 // Defines the steps of a plan for a node's services, their results, and how a journal records them.
 
-import type { Service, ServiceHook } from './change.js';
+import { hasHook, type Service, type ServiceHook, stopHookOf } from './change.js';
 
 export interface HookStep {
   /**
@@ -49,4 +49,20 @@ export interface StepRecord {
 export function lastResults(results: readonly HookResult[]): HookResult[] {
   const others = results.filter(({ action }) => action !== 'CHECK');
   return [...new Map(others.map((result) => [result.service.name, result])).values()];
+}
+
+export function loadStep(service: Service): HookStep {
+  return { action: 'LOAD', service, hook: 'activate' };
+}
+
+export function stopStep(service: Service): HookStep {
+  return { action: 'STOP', service, hook: stopHookOf(service) };
+}
+
+export function checkStep(service: Service): HookStep {
+  return { action: 'CHECK', service, hook: 'check' };
+}
+
+export function isConfigured({ service, hook }: HookStep): boolean {
+  return hasHook(service, hook);
 }
