@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { projectRoot } from '../../cli/files/project-root.js';
+import { readState } from '../../services/agent/control/state-dir.js';
+import { nextStepOf } from '../../services/agent/platform/interrupted.js';
 import { readJournal } from '../../services/agent/platform/journal.js';
 import { LinuxPlatform } from '../../services/agent/platform/linux-platform.js';
 import { simulateHooks } from '../../services/mock-node/platform/simulated-hooks.js';
@@ -147,9 +149,12 @@ describe('the agent changes in the middle of an activation', { timeout }, () => 
       const { machine } = step;
       let isUnfinished = false;
       machine.Platform = older;
-      await machine.update(step.attempted, step.round, () => {
+      await machine.update(step.attempted, step.round, async () => {
         const { transaction, restoring, undo_steps: undoSteps } = readJournal(machine.stateDir);
-        isUnfinished = (transaction ?? restoring ?? undoSteps) !== undefined;
+        const next =
+          transaction && nextStepOf(transaction, await readState(machine.stateDir), machine.stateDir);
+        // The faults of an activation that 0.6.0 has ended are its own.
+        isUnfinished = (next ?? restoring ?? undoSteps ?? 'COMMIT') !== 'COMMIT';
         machine.Platform = LinuxPlatform;
       });
       invariants.expectNoRepeatedActivation(step);

@@ -93,7 +93,7 @@ export class ModelMachine extends LinuxAgentHarness {
    *
    * @param afterCrash called before the agent starts again
    */
-  async update(profile: Profile, round: Round, afterCrash = () => {}): Promise<HookCall[]> {
+  async update(profile: Profile, round: Round, afterCrash: () => unknown = () => {}): Promise<HookCall[]> {
     this.#round = round;
     this.#version++;
     this.calls = [];
@@ -116,7 +116,7 @@ export class ModelMachine extends LinuxAgentHarness {
     if (round.crash.kind === 'KILL') this.#finishHook();
     else this.#killHook();
     if (round.crash.kind === 'POWER_CUT') await this.#cutPower();
-    afterCrash();
+    await afterCrash();
     await this.boot();
     return calls;
   }
