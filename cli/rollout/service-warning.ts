@@ -12,7 +12,7 @@ import { extra, extraTimeoutMs } from '../connection/extra.js';
 const findings = ['ROLLBACK_FAILED', 'SERVICE_NOT_STOPPED', 'SERVICE_UNVERIFIED'];
 const maxNodes = 1_000;
 
-/** Returns those of the nodes that have such a finding, or none if the provisioner cannot tell. */
+/** Returns those of the nodes that have such a finding, or none if the provisioner does not answer or is too old. */
 export async function withServiceFindings(
   call: Connection<unknown>['call'],
   identities: readonly string[],

@@ -7,7 +7,7 @@ import { maskSecrets } from './mask-secrets.js';
 /** Starts the line that stands for output that an agent has withheld. */
 export const withheldPrefix = 'The output may contain a secret';
 
-const hookResult = String.raw`(?:exited with code \d{1,3}|was killed by SIG[A-Z\d]+|timed out after [\d.dhms ]+|could not be started: .*)`;
+const hookResult = String.raw`(?:exited with code \d{1,3}|was killed by SIG[A-Z\d]+|timed out after [\d.dhms ]+)`;
 
 /**
  * Matches the lines that agents write around hooks' output. They hold no secret, and a mask in such a fixed sentence would

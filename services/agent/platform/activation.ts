@@ -277,7 +277,7 @@ export class Activation {
       created_directories: [...ownDirectories].filter((path) => lstatIfExists(path)?.isDirectory()),
       machine_id: readMachineId(),
       has_activated: true,
-      deactivated_services: undefined,
+      services_to_start: undefined,
     };
     // A created file that the agent may no longer remove keeps Slipway's content.
     this.#journal = withInstalled(journal, [...changes, ...[...before].map((path) => ({ path }))]);

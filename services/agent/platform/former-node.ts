@@ -49,6 +49,7 @@ async function removeCredentials(access: JournalAccess, options: FormerNodeOptio
     paths.some((path) => owns(service, path)),
   );
   const due = [...new Set([...(journal.services_to_deactivate ?? []), ...affected.map(({ name }) => name)])];
+  const failed = (journal.unstopped_services ?? []).map(({ name }) => name);
   // A restored file belongs to the machine again.
   const restored = paths.filter((path) => lstatIfExists(path) !== undefined);
   const { originals, overrides, replaced, secret_paths: secretPaths } = journal;
@@ -60,7 +61,7 @@ async function removeCredentials(access: JournalAccess, options: FormerNodeOptio
     renamed: undefined,
     has_activated: false,
     services_to_deactivate: due.length === 0 ? undefined : due,
-    deactivated_services: [...new Set([...(journal.deactivated_services ?? []), ...due])],
+    services_to_start: [...new Set([...(journal.services_to_start ?? []), ...due, ...failed])],
     unstopped_services: undefined,
   });
   if (!journal.has_activated && paths.length === 0) return;

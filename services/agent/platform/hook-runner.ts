@@ -125,7 +125,8 @@ export class HookRunner implements StepRunner {
   }
 
   #interruption(setting: string): Result {
-    if (this.#journal.read().hook_run?.machine_start === machineStart())
+    const { hook_run: run } = this.#journal.read();
+    if ((run?.step_machine_start ?? run?.machine_start) === machineStart())
       return { outcome: 'KILLED', message: `${setting} was killed together with the agent` };
     return {
       outcome: 'REBOOTED',

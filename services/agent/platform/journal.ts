@@ -86,6 +86,8 @@ const hookRunSchema = z.object({
   run_id: z.string(),
   /** Identifies the start of the machine in which the files were installed. */
   machine_start: z.string(),
+  /** Likewise, for the latest step that has started. */
+  step_machine_start: z.string().optional(),
   /** The files below the services' paths. */
   files: z.array(
     z.object({
@@ -151,8 +153,8 @@ const journalSchema = z.object({
   ...olderProgressSchema.shape,
   /** The services that have lost a former node's credential, and whose hook has not been started yet. */
   services_to_deactivate: z.array(z.string()).optional(),
-  /** All such services, until the next commit. The next configuration must start those that it has a file for. */
-  deactivated_services: z.array(z.string()).optional(),
+  /** The former node's stopped or failed services. The next configuration starts those that it has a file for. */
+  services_to_start: z.array(z.string()).optional(),
   /** The installed settings of a managed agent. They also apply while the node is in provisioning mode. */
   managed: storedSettingsSchema.optional(),
   /** The discovery addresses in a managed agent's own settings at its last start. */

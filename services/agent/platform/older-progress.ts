@@ -72,25 +72,32 @@ function readActivation(
     ({ path, action, original }) =>
       action !== 'REPLACE' || original !== undefined || changed.some((service) => owns(service, path)),
   );
+  const stopsService = droppedServices(definitions).some((service) =>
+    files.files.some(({ path, isDelivered }) => !isDelivered && owns(service, path)),
+  );
   return {
     run_id: transaction.run_id,
     machine_start: new ProgressFile(stateDir).isFromEarlierBoot ? '' : machineStart(),
     ...files,
-    steps: transaction.phase === 'ACTIVATED' ? startedSteps(journal, definitions, stateDir) : [],
+    steps:
+      transaction.phase === 'ACTIVATED' ? startedSteps(journal, definitions, stateDir, stopsService) : [],
   };
 }
 
 /** The result of an activate hook is in its progress file. A stop's failure is in the list of problems, unless it was interrupted. */
-function startedSteps(journal: Journal, definitions: Definitions, stateDir: string): StepRecord[] {
-  const { node, before, after } = definitions;
+function startedSteps(
+  journal: Journal,
+  { node, before, after }: Definitions,
+  stateDir: string,
+  stopsService = false,
+): StepRecord[] {
   const started = after.filter(({ name }) => new ProgressFile(stateDir, name).exists);
   const stopped = before.filter(({ name }) => journal.stopped_services?.includes(name));
   return [
     { service: node.name, hook: 'activate' },
     ...started.map(({ name }): StepRecord => {
       const hook = new ProgressFile(stateDir, name).read();
-      const precedesStop =
-        hook.state === 'EXITED' && hook.exitCode === 0 && droppedServices(definitions).length > 0;
+      const precedesStop = hook.state === 'EXITED' && hook.exitCode === 0 && stopsService;
       return { service: name, hook: 'activate', result: precedesStop ? beforeStop(name) : undefined };
     }),
     ...stopped.map((service): StepRecord => {

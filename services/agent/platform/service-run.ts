@@ -75,7 +75,7 @@ export class ServiceRun {
     try {
       const results = await runPlan(planSteps(change), this.#runner, {
         records: run.steps,
-        save: (steps) => this.#journal.record(recordedRun({ ...run, steps })),
+        save: (steps) => this.#recordSteps({ ...run, steps }),
       });
       const failure = activationFailureOf(results);
       if (failure !== undefined) return failure.message ?? '';
@@ -122,7 +122,7 @@ export class ServiceRun {
     });
     const results = await runPlan(plan, this.#runner, {
       records: rollback.steps,
-      save: (steps) => this.#journal.record(recordedRun({ ...run, rollback: { ...rollback, steps } })),
+      save: (steps) => this.#recordSteps({ ...run, rollback: { ...rollback, steps } }),
     });
     const verdict = judgeRollback(change, run.steps, results);
     const failures = verdict.problems.filter(({ problem }) => problem === 'NOT_RESTORED');
@@ -130,6 +130,10 @@ export class ServiceRun {
       await reportFailure(run.run_id, failures.map(({ message }) => message).join('\n'));
     this.#settle(verdict, run.run_id);
     this.#journal.record(recordedRun(undefined));
+  }
+
+  #recordSteps(run: HookRun): void {
+    this.#journal.record(recordedRun({ ...run, step_machine_start: machineStart() }));
   }
 
   get #definitions(): Pick<Change, 'node' | 'before' | 'after'> {
@@ -147,7 +151,7 @@ export class ServiceRun {
       has_activated: hasActivated,
       run_kind: kind,
       unstopped_services: problems = [],
-      deactivated_services: deactivated = [],
+      services_to_start: stopped = [],
     } = this.#journal.read();
     return {
       ...this.#definitions,
@@ -155,7 +159,7 @@ export class ServiceRun {
       files: run.files,
       vacantPaths: run.vacant_paths,
       // A node that is not enrolled cannot report a problem once it is configured.
-      retried: kind === undefined ? [...deactivated, ...problems.map(({ name }) => name)] : [],
+      retried: kind === undefined ? [...stopped, ...problems.map(({ name }) => name)] : [],
     };
   }
 

@@ -62,7 +62,7 @@ export function serviceUnverified({ record }: Subject): Detected {
 }
 
 /**
- * Uses the node's last report even if it has activated another run since, because only the node can tell that a problem is
+ * Uses the node's last report even if it has activated another run since, because only the node can report that a problem is
  * solved. The site cannot see a repair by hand, so a forced update acknowledges all earlier problems.
  */
 function servicesWith(wanted: ServiceProblem, record: NodeRecord): UnstoppedService[] {

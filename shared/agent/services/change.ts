@@ -1,4 +1,4 @@
-// Describes a change of a node's services and files, and derives what it means for each service.
+// Describes a change of a node's services and files, and derives its effect on each service.
 
 import { isDeepStrictEqual } from 'node:util';
 import { isWithin } from '../../model/file-rules.js';
@@ -52,7 +52,7 @@ export interface TouchedService {
 }
 
 /**
- * Who had a service before the change, which decides how a rollback treats it.
+ * A service's state before the change, which decides how a rollback treats it.
  *
  * - DELIVERED: it was defined, and had a file from an earlier configuration.
  * - NEW: Slipway created all its files and directories, so it cannot have run before.

@@ -51,6 +51,12 @@ test.each<[string, Pick<Change, 'before' | 'after' | 'files'>, string, string]>(
     'a.activate',
   ],
   [
+    'adds a service for the unchanged files of another',
+    { before: [service('a', '/x')], after: [service('a', '/x'), service('b', '/x')], files: [kept('/x/f')] },
+    'b.activate',
+    'a.activate',
+  ],
+  [
     'renames a service and one of its files',
     {
       before: [service('a', '/x')],
@@ -183,4 +189,23 @@ test('a service without a hook to run has not succeeded', () => {
     files: [edited('/x/f')],
   });
   expect(judgeActivation(change, []).succeeded).toEqual(new Set());
+});
+
+test("only reloads the machine's daemon if the change has not reached it, even in an outage", async () => {
+  const own = {
+    ...service('own', '/y'),
+    commands: { activate: 'reload', rollback: 'stop', deactivate: 'stop' },
+  };
+  const files = [edited('/x/f'), { ...edited('/y/f'), wasDelivered: false }];
+  const change = changeOf({ before: [service('a', '/x')], after: [service('a', '/x'), own], files });
+  expect(await rollBack(change, 'a.activate')).toEqual(['own.activate a.activate', []]);
+});
+
+test('does not start a new service in a shared directory that the change has not reached', async () => {
+  const change = changeOf({
+    before: [service('a', '/x')],
+    after: [service('a', '/x'), service('b', '/x')],
+    files: [edited('/x/a'), added('/x/b')],
+  });
+  expect(await rollBack(change, 'a.activate')).toEqual(['a.activate', []]);
 });

@@ -2,6 +2,7 @@
 
 import {
   type Change,
+  type FileChange,
   filesOf,
   findService,
   hasHook,
@@ -52,13 +53,14 @@ function* restore(change: Change, rollback: Rollback): Plan {
     .map(({ service }) => service);
   const others = touched
     .filter((each) => !isNew(each))
-    .filter((each) => wasReached(each, rollback) || mayBeAffected(each.service, added, change));
+    .filter((each) => wasReached(each, rollback) || mayBeAffected(each, added, change));
   // The node's own hooks have no paths, so nothing shows that a first activation left anything to load.
   if (change.hasActivated || hasHook(change.node, 'rollback')) yield reloadStep(change.node);
   yield* removeAdded(added, rollback);
   yield* reload(reloadSteps(others, change, rollback));
   if (!rollback.canProbe) return;
-  yield* regainConnection(others.filter((each) => isSuspect(each, change)).map(({ service }) => service));
+  const suspects = others.filter((each) => wasReached(each, rollback) && isSuspect(each, change));
+  yield* regainConnection(suspects.map(({ service }) => service));
 }
 
 /** A `rollback` hook takes precedence, and `deactivate` follows it only if the node is cut off. */
@@ -71,7 +73,7 @@ function* removeAdded(added: readonly Service[], { canProbe }: Rollback): Plan {
   for (const service of stoppable.toReversed()) yield stopStep(service);
 }
 
-/** Repeats a failed hook once if another has followed it, because that one may have freed a port or started a dependency. */
+/** Repeats a failed hook once if a later one has succeeded, because that one may have freed a port or started a dependency. */
 function* reload(steps: readonly HookStep[]): Plan {
   const failed: HookStep[] = [];
   const repeated: HookStep[] = [];
@@ -100,15 +102,16 @@ function wasReached({ service, isStopped }: TouchedService, rollback: Rollback):
   return !isStopped && !hasHook(service, 'activate');
 }
 
-/**
- * Another service's hook can restart a daemon, as systemd does for a dependency, or stop it if both have a common file.
- * A service that has only gained files may not exist on the machine, so a reload could start it for the first time.
- */
-function mayBeAffected(service: Service, added: readonly Service[], change: Change): boolean {
-  if (originOf(service, change) === 'DELIVERED') return true;
-  return filesOf(service, change).some(
-    ({ path, existed }) => existed || added.some((each) => owns(each, path)),
-  );
+/** Another service's hook can restart a daemon, as systemd does for a dependency, or stop it if both have a common file. */
+function mayBeAffected(touched: TouchedService, added: readonly Service[], change: Change): boolean {
+  const isShared = ({ path }: FileChange) => added.some((service) => owns(service, path));
+  return hadFile(touched, change) || filesOf(touched.service, change).some(isShared);
+}
+
+/** Returns false for a service that only gains files. It may not exist on the machine, so a reload could start it. */
+function hadFile({ service, predecessors }: TouchedService, change: Change): boolean {
+  if (predecessors.length > 0 || originOf(service, change) === 'DELIVERED') return true;
+  return filesOf(service, change).some(({ existed, wasDelivered }) => existed && !wasDelivered);
 }
 
 function hasStarted({ name }: Service, { started }: Rollback): boolean {
@@ -121,31 +124,38 @@ function isSuspect({ service, predecessors }: TouchedService, change: Change): b
   return hasHook(service, 'deactivate') && hasHook(service, 'activate');
 }
 
-/** Returns one step for each service, first for the added ones, and then in the order in which the others have worked. */
+/** Returns one step for each service, first for the newly named ones, and then in the order in which the others have worked. */
 function reloadSteps(reached: readonly TouchedService[], change: Change, rollback: Rollback): HookStep[] {
   const steps = reached.flatMap((touched) => reloadStepsOf(touched, change, rollback));
-  const added = change.after.filter(({ name }) => findService(change.before, name) === undefined);
-  return [...added, ...change.before].flatMap(
+  const newlyNamed = change.after.filter(({ name }) => findService(change.before, name) === undefined);
+  return [...newlyNamed, ...change.before].flatMap(
     ({ name }) => steps.find(({ service }) => service.name === name) ?? [],
   );
 }
 
 /** Prefers the earlier definitions, because the new hooks may have caused the failure. */
-function reloadStepsOf(
-  { service, isStopped, predecessors }: TouchedService,
-  change: Change,
-  rollback: Rollback,
-): HookStep[] {
+function reloadStepsOf(touched: TouchedService, change: Change, rollback: Rollback): HookStep[] {
+  const { service, isStopped } = touched;
+  const predecessors = formerOwnersOf(touched, change);
   // The rollback hook of a dropped service may be the one that stopped it.
   if (isStopped && (hasHook(service, 'activate') || stopHookOf(service) === 'rollback'))
     return [loadStep(service)];
   const earlier = findService(change.before, service.name);
-  // A rollback hook may expect that `activate` has run.
-  const onlyReloads = !hasStarted(service, rollback) && originOf(service, change) === 'DELIVERED';
-  if (onlyReloads && earlier !== undefined && hasHook(earlier, 'activate')) return [loadStep(earlier)];
   const isRenamed = earlier === undefined && predecessors.length > 0;
-  const own = isRenamed && !hasHook(service, 'rollback') ? [] : [earlier ?? service];
-  return [...own, ...predecessors].map(reloadStep);
+  const definitions = isRenamed ? predecessors : [earlier ?? service, ...predecessors];
+  // A rollback hook may expect that `activate` has run.
+  if (!hasStarted(service, rollback) && hadFile(touched, change))
+    return definitions.map((each) => (hasHook(each, 'activate') ? loadStep(each) : reloadStep(each)));
+  const own = isRenamed && hasHook(service, 'rollback') ? [service] : [];
+  return [...own, ...definitions].map(reloadStep);
+}
+
+/** If a new service has no changed file, it cannot be stale, and repeating its hook would only repeat a failure. */
+function formerOwnersOf({ service, predecessors }: TouchedService, change: Change): readonly Service[] {
+  const files = filesOf(service, change);
+  if (findService(change.before, service.name) !== undefined || files.some(({ isChanged }) => isChanged))
+    return predecessors;
+  return change.before.filter((earlier) => files.some(({ path }) => owns(earlier, path)));
 }
 
 /** The rollback hook of a service that Slipway has not run before may stop it, so its check proves nothing. */

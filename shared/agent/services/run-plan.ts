@@ -8,7 +8,7 @@ import type { HookResult, HookStep, Plan, Result, Step, StepRecord } from './ste
 
 /** Performs the steps on a real or a simulated machine. */
 export interface StepRunner {
-  /** Discards what is known about the service's previous hook. */
+  /** Discards the progress of the service's previous hook. */
   prepare(step: HookStep): void;
   /** Runs a prepared hook. If an earlier process has started it, returns the result of that run instead. */
   run(step: HookStep): Promise<Result>;

@@ -63,13 +63,14 @@ export function reportedFailure({
   return { ...activationFailure, secretsMasked: true };
 }
 
-/** A daemon can quote one word or line of a value. */
+/** A daemon can quote one line of a value. The armour of PEM is not secret. */
 function isQuoted({ value }: NamedSecret, output: string): boolean {
-  const words = value
+  const lines = value
     .reveal()
-    .split(/\s+/)
-    .filter((word) => word.length >= minQuotedLength);
-  return [value.reveal(), ...words].some((text) => output.includes(text));
+    .split('\n')
+    .map((line) => line.trim());
+  const distinctive = lines.filter((line) => line.length >= minQuotedLength && !line.startsWith('-----'));
+  return [value.reveal(), ...distinctive].some((text) => output.includes(text));
 }
 
 function isSame(a: NamedSecret, b: NamedSecret): boolean {

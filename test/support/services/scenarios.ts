@@ -2,7 +2,7 @@
 
 import fc from 'fast-check';
 
-export const daemonCount = 3;
+const daemonCount = 3;
 
 /** `bad` cannot be loaded, and `block` cuts the node off. */
 export type Content = 'one' | 'two' | 'bad' | 'block';
