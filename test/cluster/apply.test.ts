@@ -69,8 +69,15 @@ function adapted(site: KeySite, name: string, identity = '{{ identity }}'): stri
     .replaceAll(/(?<=: )\/etc\/[^\s,]+/g, (path) => (name === 'profiles.yaml' ? `"${path}"` : path))
     .replaceAll('/etc/', `${site.path(identity)}/etc/`)
     .replaceAll(/owner: [\w-]+/g, `owner: ${userInfo().username}`)
-    .replace('user haproxy', '')
-    .replaceAll('systemctl', 'true');
+    .replace('user haproxy', '');
+}
+
+/** Returns the example's services without their daemons. Of the hooks, only HAProxy's syntax check remains. */
+function servicesOf(site: KeySite, identity: string) {
+  const { services } = parse(adapted(site, 'services.yaml', identity));
+  for (const service of Object.values<{ activate?: string }>(services))
+    service.activate &&= /^haproxy -c .*$/m.exec(service.activate)?.[0] ?? 'true';
+  return services;
 }
 
 /** Starts an agent from user data that the admin creates, as cloud-init would. */
@@ -80,7 +87,7 @@ async function addMachine(site: KeySite, admin: Admin, identity: string): Promis
   execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', disk('etc/ssh/ssh_host_ed25519_key')]);
   const own = { identity, jwt_file: disk('token'), state_dir: disk('state'), config_dir: disk('config') };
   const settings = join(admin.env.XDG_CONFIG_HOME, 'agent.yaml');
-  writeFileSync(settings, adapted(site, 'services.yaml', identity) + stringify(own));
+  writeFileSync(settings, stringify({ services: servicesOf(site, identity), ...own }));
   const userData = await admin.run(
     'user-data',
     '--identity',
