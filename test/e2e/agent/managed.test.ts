@@ -51,7 +51,8 @@ test('a managed node gains, changes and drops services together with their files
   await expect.poll(() => node.takeHooks()).toEqual(['a.activate']);
   await node.edit({ services: { renamed: broken, b }, files });
   expect(await node.update()).toMatchObject({ code: 1, text: expect.stringContaining('ACTIVATION_FAILED') });
-  await expect.poll(() => node.takeHooks()).toEqual(['a.activate']);
+  // The node's own definition of `a` applies again, until the rollback.
+  expect(node.takeHooks()).toEqual(['local.activate', 'a.activate']);
 
   expect(await node.edit({ services: { a }, files: [file('a/f', 'two'), file('own/f')] })).toMatchObject({
     removed: ['(service b)', node.at('b/f')],
