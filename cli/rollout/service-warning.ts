@@ -17,7 +17,10 @@ export async function withServiceFindings(
   call: Connection<unknown>['call'],
   identities: readonly string[],
 ): Promise<string[]> {
-  const request = ListNodeRecordsRequest.fromPartial({ filter: { findings }, pageSize: maxNodes });
+  if (identities.length === 0) return [];
+  // A filter takes a limited number of names, so only a large rollout searches the whole fleet.
+  const filter = { findings, identities: identities.length <= maxNodes ? [...identities] : [] };
+  const request = ListNodeRecordsRequest.fromPartial({ filter, pageSize: maxNodes });
   const page = await extra(call(FleetServiceService.listNodeRecords, request, extraTimeoutMs));
   if (page === undefined || page instanceof CommandError || !page.appliedFilters.includes('findings'))
     return [];
