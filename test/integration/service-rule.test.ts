@@ -112,9 +112,13 @@ test('a mock node lists the hooks that the agent runs on a machine without files
     expect(ran).toEqual(expected.map((hook) => hook.replace(/^services\.[ab]/, '')));
   };
   const property = fc.asyncProperty(scenarios, ({ daemons, rounds }) => {
-    const calm = rounds
-      .slice(0, 3)
-      .map(({ edits }) => ({ edits, fault: undefined, outage: undefined, crash: undefined }));
+    const calm = rounds.slice(0, 3).map(({ edits }) => ({
+      edits,
+      fault: undefined,
+      dependency: undefined,
+      outage: undefined,
+      crash: undefined,
+    }));
     return play({ daemons: daemons.map((each) => ({ ...each, installed: 'NO' })), rounds: calm }, compare);
   });
   await fc.assert(property, { numRuns: runs, seed });

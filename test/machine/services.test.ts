@@ -4,7 +4,7 @@
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { get, useDaemons, usedPort } from './daemons.js';
-import { apiUnit, type ProfileFile, recommended } from './recommended.js';
+import { apiUnit, type ProfileFile, recommended, type Service } from './recommended.js';
 
 const identity = 'web-1.slipway.test';
 const machine = useDaemons('services');
@@ -28,11 +28,16 @@ function fileOf(daemon: Daemon, text: string, port = ports[daemon]): ProfileFile
 }
 
 /** Publishes a profile with a file for each daemon, in the given order. Returns the output with the exit code. */
-async function apply(files: Partial<Record<Daemon, ProfileFile>>): Promise<string> {
+async function apply(
+  files: Partial<Record<Daemon, ProfileFile>>,
+  services: Record<string, Service> = {},
+): Promise<string> {
   const profile = {
     name: 'web',
     match: { identity },
-    services: Object.fromEntries(Object.keys(files).map((name) => [name, recommended(name)])),
+    services: Object.fromEntries(
+      Object.keys(files).map((name) => [name, services[name] ?? recommended(name)]),
+    ),
     files: [{ path: 'role', content: 'web' }, ...Object.values(files)],
   };
   await machine.writeFile('/root/profiles.yaml', stringify({ profiles: [profile] }));
@@ -86,7 +91,7 @@ beforeAll(async () => {
 
 beforeEach(async () => {
   await machine.run(`systemctl stop app api || true; systemctl reset-failed
-    rm -rf /etc/app /etc/systemd/system/api.service; systemctl daemon-reload`);
+    rm -rf /etc/app /etc/systemd/system/api.service /etc/systemd/system/*.service.d; systemctl daemon-reload`);
   await startOriginal('nginx');
 });
 
@@ -126,6 +131,42 @@ test('new daemons that had started are stopped if nginx then cannot load its cha
   });
   await expectUndone(output, 'nginx.activate');
   expect(await observe()).toEqual({ nginx: 'active, original', app: stopped, api: stopped });
+});
+
+/** Adds a dependency to a unit, as the machine's owner or a package would have. */
+async function addDependency(daemon: Daemon, line: string): Promise<void> {
+  await machine.run(`mkdir -p /etc/systemd/system/${daemon}.service.d`);
+  await machine.writeFile(`/etc/systemd/system/${daemon}.service.d/dependency.conf`, `[Unit]\n${line}\n`);
+  await machine.run('systemctl daemon-reload');
+}
+
+test('a new daemon that systemd has started for another one is stopped, although its hook has not run', async () => {
+  await addDependency('api', 'Wants=app.service');
+  const output = await apply({ api: fileOf('api', 'new', usedPort), app: fileOf('app', 'new') });
+  await expectUndone(output, 'api.activate');
+  const { app } = await observe();
+  expect(app).toBe(stopped);
+});
+
+test('nginx drops a new site that it has loaded when systemd restarted it with another daemon', async () => {
+  await startOriginal('app');
+  await addDependency('nginx', 'PartOf=app.service');
+  // Unlike a restart, this rollback does not reach nginx.
+  const app = { ...recommended('app'), rollback: 'systemctl reset-failed app; systemctl start app' };
+  const addedSite = { ...fileOf('nginx', 'new', 8001), path: '/etc/nginx/conf.d/added.conf' };
+  const output = await apply({ app: fileOf('app', 'new', usedPort), nginx: addedSite }, { app });
+  await expectUndone(output, 'app.check');
+  expect(await observe()).toEqual({ nginx: 'active, original', app: 'active, original', api: stopped });
+  expect(await machine.succeeds(get(8001))).toBe(false);
+});
+
+test('a rollback does not start a stopped daemon that the change has not reached', async () => {
+  await startOriginal('app');
+  await machine.run('systemctl stop nginx');
+  const addedSite = { ...fileOf('nginx', 'new', 8001), path: '/etc/nginx/conf.d/added.conf' };
+  const output = await apply({ app: fileOf('app', 'new', usedPort), nginx: addedSite });
+  await expectUndone(output, 'app.check');
+  expect(await observe()).toEqual({ nginx: stopped, app: 'active, original', api: stopped });
 });
 
 test('a correct change starts the daemons, and dropping it stops only the new ones', async () => {

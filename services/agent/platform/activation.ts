@@ -31,7 +31,7 @@ import {
   type WarnAbout,
 } from './file-transaction.js';
 import { retireFormerNode } from './former-node.js';
-import { HookRunner, type HookRunnerOptions } from './hook-runner.js';
+import { HookRunner } from './hook-runner.js';
 import { awaitingActivation, nextStepOf } from './interrupted.js';
 import { type Journal, type JournalAccess, readJournal, type Transaction, writeJournal } from './journal.js';
 import { readMachineId } from './machine-id.js';
@@ -42,14 +42,12 @@ import { overridesAfterRollback, remainingOverrides, unknownOverrides } from './
 import { lstatIfExists } from './paths.js';
 import { ProgressFile, removeProgressFiles } from './progress-file.js';
 import { awaitReconnect } from './reconnect.js';
-import type { OwnServices } from './service.js';
-import { ServiceRun } from './service-run.js';
+import { ServiceRun, type ServiceRunOptions } from './service-run.js';
 import { Targets } from './targets.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
-export interface ActivationOptions extends HookRunnerOptions {
+export interface ActivationOptions extends ServiceRunOptions {
   readonly directories: Directories;
-  readonly services: OwnServices;
   /** Undefined unless the node is managed. */
   readonly management?: Management | undefined;
 }
@@ -315,7 +313,7 @@ export class Activation {
       const described = { message: note + failure, cause: transaction.failure_cause };
       await this.#recordFailure(configuration, described, problems.length > 0);
     }
-    this.#save(undefined, this.#serviceRun.startOfRollback(transaction));
+    this.#save(undefined, await this.#serviceRun.startOfRollback(transaction));
     // A backup can be a hard link to the restored file, so the hook must not find it still there.
     const backups = keepNeededBackups(this.#stateDir, runId, unrestored);
     if (problems.length > 0) {

@@ -99,9 +99,13 @@ const hookRunSchema = z.object({
     }),
   ),
   vacant_paths: z.array(z.string()),
+  /** The state of systemd's units before the first hook. */
+  units: z.record(z.string(), z.string()).optional(),
   steps: stepsSchema,
   /** Set once the files are restored. */
-  rollback: z.object({ has_rebooted: z.boolean(), steps: stepsSchema }).optional(),
+  rollback: z
+    .object({ has_rebooted: z.boolean(), changed_units: z.array(z.string()).optional(), steps: stepsSchema })
+    .optional(),
 });
 
 /** The form in which agents of 0.6.0 or older record the progress of the hooks. See older-progress.ts. */

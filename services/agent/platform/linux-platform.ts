@@ -1,7 +1,5 @@
 // Implements the agent's platform for a real Linux machine.
 
-import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import type { Facts } from '../../../shared/agent/core/inventory.js';
 import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
@@ -60,6 +58,7 @@ import type { SiteProbe } from './reconnect.js';
 import { findReasonToReprovision, isClockSet } from './self-check.js';
 import type { ServiceSettings } from './service.js';
 import { readSshHostKey } from './ssh-host-key.js';
+import { isShuttingDown, readUnits } from './systemd.js';
 import { Targets } from './targets.js';
 import { allowedDirectories, type Directories, resolvableDirectories, WritePolicy } from './write-policy.js';
 
@@ -86,7 +85,8 @@ export interface LinuxPlatformOptions {
   /** Default: /bin/sh. */
   readonly spawnHook?: SpawnHook;
   /** Default: asks systemd. */
-  readonly isShuttingDown?: () => Promise<boolean>;
+  readonly isShuttingDown?: typeof isShuttingDown;
+  readonly readUnits?: typeof readUnits;
   /** Aborted when the agent is stopping. */
   readonly signal: AbortSignal;
   readonly clock: Clock;
@@ -94,7 +94,6 @@ export interface LinuxPlatformOptions {
 }
 
 const shutdownWaitMs = 10 * 60_000;
-const systemctlTimeoutMs = 5_000;
 
 export class LinuxPlatform implements Platform {
   readonly scanIntervalMs: number = 10_000;
@@ -292,6 +291,7 @@ export class LinuxPlatform implements Platform {
       management,
       probe: this.#options.probe,
       isShuttingDown: this.#options.isShuttingDown ?? isShuttingDown,
+      readUnits: this.#options.readUnits ?? readUnits,
       shutdownWaitMs,
       signal,
       clock,
@@ -391,16 +391,4 @@ export class LinuxPlatform implements Platform {
     const files = configuration.files.filter(({ path }) => !isEnrolled || basename(path) === settingsFile);
     return findReasonToReprovision(files, { identity, configDir: this.configDirectory, now });
   }
-}
-
-function isShuttingDown(): Promise<boolean> {
-  if (!existsSync('/run/systemd/system')) return Promise.resolve(false);
-  // `shutdown -r +1` creates this file.
-  if (existsSync('/run/systemd/shutdown/scheduled')) return Promise.resolve(true);
-  return new Promise((resolve) => {
-    // The command exits with an error in every state but "running", so only its output counts.
-    execFile('systemctl', ['is-system-running'], { timeout: systemctlTimeoutMs }, (_error, state) =>
-      resolve(state.trim() === 'stopping'),
-    );
-  });
 }

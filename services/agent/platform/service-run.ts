@@ -20,9 +20,11 @@ import type { HookRun, Journal, JournalAccess, Transaction } from './journal.js'
 import { readOlderRun, recordedRun } from './older-progress.js';
 import { machineStart } from './progress-file.js';
 import { nodeService, type OwnServices, servicesOf } from './service.js';
+import { changedUnits, type readUnits } from './systemd.js';
 
 export interface ServiceRunOptions extends HookRunnerOptions {
   readonly services: OwnServices;
+  readonly readUnits: typeof readUnits;
 }
 
 /** The node does not learn which problems an operator has acknowledged, so the oldest are evicted. */
@@ -72,10 +74,11 @@ export class ServiceRun {
     const { hook_run: run } = this.#journal.read();
     if (run === undefined) throw new Error('the journal has no run for the installed files');
     const change = this.#changeOf(run);
+    const units = run.steps.length === 0 ? await this.#options.readUnits() : run.units;
     try {
       const results = await runPlan(planSteps(change), this.#runner, {
         records: run.steps,
-        save: (steps) => this.#recordSteps({ ...run, steps }),
+        save: (steps) => this.#recordSteps({ ...run, units, steps }),
       });
       const failure = activationFailureOf(results);
       if (failure !== undefined) return failure.message ?? '';
@@ -94,12 +97,14 @@ export class ServiceRun {
   }
 
   /** Returns the changes to the journal that must accompany the end of a transaction whose files are restored. */
-  startOfRollback({ run_id: runId, phase }: Transaction): Partial<Journal> {
+  async startOfRollback({ run_id: runId, phase }: Transaction): Promise<Partial<Journal>> {
     const { hook_run: run, unstopped_services: problems } = this.#journal.read();
     const hasRebooted = run?.machine_start !== machineStart();
     if (run === undefined || (phase !== 'ACTIVATED' && !hasRebooted)) return recordedRun(undefined);
+    const changed =
+      run.steps.length === 0 ? [] : changedUnits(run.units ?? {}, await this.#options.readUnits());
     return {
-      ...recordedRun({ ...run, rollback: { has_rebooted: hasRebooted, steps: [] } }),
+      ...recordedRun({ ...run, rollback: { has_rebooted: hasRebooted, changed_units: changed, steps: [] } }),
       unstopped_services: problems?.filter((each) => each.run_id !== runId),
     };
   }
@@ -118,6 +123,7 @@ export class ServiceRun {
     const plan = planSteps(change, {
       started: run.steps,
       hasRebooted: rollback.has_rebooted,
+      changedUnits: rollback.changed_units ?? [],
       canProbe: timeoutMs !== undefined && this.#options.probe !== undefined,
     });
     const results = await runPlan(plan, this.#runner, {
@@ -158,7 +164,7 @@ export class ServiceRun {
       hasActivated,
       files: run.files,
       vacantPaths: run.vacant_paths,
-      // A node that is not enrolled cannot report a problem once it is configured.
+      // Provisioning is the only way to retry a service on a node that is not enrolled.
       retried: kind === undefined ? [...stopped, ...problems.map(({ name }) => name)] : [],
     };
   }

@@ -28,7 +28,7 @@ export async function simulateHooks(before: Content, after: Content, fails: bool
     started = records;
   });
   if (!fails) return hooks;
-  const rollback = planSteps(change, { started, hasRebooted: false, canProbe: false });
+  const rollback = planSteps(change, { started, hasRebooted: false, changedUnits: [], canProbe: false });
   return [...hooks, ...(await run(rollback, false, () => {}))];
 }
 

@@ -118,7 +118,9 @@ test.each<[string, Pick<Change, 'before' | 'after' | 'files'>, string, string]>(
   const change = changeOf(given);
   const started = hooksOf(planSteps(change));
   expect(format(started)).toBe(activation);
-  expect(format(hooksOf(planSteps(change, { started, hasRebooted: false, canProbe: false })))).toBe(rollback);
+  expect(
+    format(hooksOf(planSteps(change, { started, hasRebooted: false, changedUnits: [], canProbe: false }))),
+  ).toBe(rollback);
 });
 
 /** Rolls a change back after the given hooks, while the site is down. */
@@ -128,7 +130,7 @@ async function rollBack(change: Change, hooks: string, succeeds = (_step: HookSt
     .map((each) => ({ service: each.split('.')[0], hook: each.split('.')[1] }) as StepRecord);
   const run = async (step: HookStep) => ({ outcome: succeeds(step) ? 'SUCCEEDED' : 'FAILED' }) as const;
   const runner = { prepare: () => {}, run, check: run, probe: async () => false };
-  const plan = planSteps(change, { started, hasRebooted: false, canProbe: true });
+  const plan = planSteps(change, { started, hasRebooted: false, changedUnits: [], canProbe: true });
   const results = await runPlan(plan, runner, { records: [], save: () => {} });
   const { problems } = judgeRollback(change, started, results);
   return [
@@ -209,3 +211,22 @@ test('does not start a new service in a shared directory that the change has not
   });
   expect(await rollBack(change, 'a.activate')).toEqual(['a.activate', []]);
 });
+
+test.each([
+  ['no unit', [], 'a.activate'],
+  ["only the started hook's unit", ['a.service'], 'a.activate'],
+  ['the unit of a new service', ['a.service', 'b.service'], 'b.deactivate a.activate'],
+  ['a unit that no hook names', ['other.service'], 'b.deactivate a.activate'],
+])(
+  'stops an unreached new service only if it may have started: systemd has changed %s',
+  (_, units, hooks) => {
+    const change = changeOf({
+      before: [service('a', '/a')],
+      after: [service('a', '/a'), service('b', '/x/new')],
+      files: [edited('/a/f'), added('/x/new/f')],
+    });
+    const started = [{ service: 'a', hook: 'activate' }] as const;
+    const plan = planSteps(change, { started, hasRebooted: false, changedUnits: units, canProbe: false });
+    expect(format(hooksOf(plan))).toBe(hooks);
+  },
+);

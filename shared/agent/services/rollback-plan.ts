@@ -14,6 +14,7 @@ import {
   touchedServices,
 } from './change.js';
 import { isConnected, regainConnection } from './regain-connection.js';
+import { mayHaveSideEffect } from './side-effects.js';
 import {
   checkStep,
   type HookResult,
@@ -31,6 +32,8 @@ export interface Rollback {
   readonly started: readonly StepRecord[];
   /** True if the machine has booted with the new files, so that any service may have loaded them. */
   readonly hasRebooted: boolean;
+  /** The systemd units that have been started, stopped or reloaded since before the first hook. */
+  readonly changedUnits: readonly string[];
   /** True if the node can test its connection to the site. */
   readonly canProbe: boolean;
 }
@@ -49,17 +52,17 @@ function* restore(change: Change, rollback: Rollback): Plan {
   const touched = touchedServices(change);
   const isNew = ({ service, isStopped }: TouchedService) => !isStopped && originOf(service, change) === 'NEW';
   const added = touched
-    .filter((each) => isNew(each) && wasReached(each, rollback))
+    .filter((each) => isNew(each) && wasReached(each, change, rollback))
     .map(({ service }) => service);
   const others = touched
     .filter((each) => !isNew(each))
-    .filter((each) => wasReached(each, rollback) || mayBeAffected(each, added, change));
+    .filter((each) => wasReached(each, change, rollback) || mayBeAffected(each, added, change));
   // The node's own hooks have no paths, so nothing shows that a first activation left anything to load.
   if (change.hasActivated || hasHook(change.node, 'rollback')) yield reloadStep(change.node);
   yield* removeAdded(added, rollback);
   yield* reload(reloadSteps(others, change, rollback));
   if (!rollback.canProbe) return;
-  const suspects = others.filter((each) => wasReached(each, rollback) && isSuspect(each, change));
+  const suspects = others.filter((each) => wasReached(each, change, rollback) && isSuspect(each, change));
   yield* regainConnection(suspects.map(({ service }) => service));
 }
 
@@ -96,13 +99,14 @@ function* collectResults(plan: Plan): Plan<HookResult[]> {
   return results;
 }
 
-/** A service can also load its files without a hook: at boot, or by watching them. */
-function wasReached({ service, isStopped }: TouchedService, rollback: Rollback): boolean {
+/** A service can also load its files without its hook: at boot, as a dependency of another one, or by watching them. */
+function wasReached({ service, isStopped }: TouchedService, change: Change, rollback: Rollback): boolean {
   if (rollback.hasRebooted || hasStarted(service, rollback)) return true;
+  if (mayHaveSideEffect(service, change, rollback.started, rollback.changedUnits)) return true;
   return !isStopped && !hasHook(service, 'activate');
 }
 
-/** Another service's hook can restart a daemon, as systemd does for a dependency, or stop it if both have a common file. */
+/** Another service's hook can also restart a daemon without systemd, or stop it if both have a common file. */
 function mayBeAffected(touched: TouchedService, added: readonly Service[], change: Change): boolean {
   const isShared = ({ path }: FileChange) => added.some((service) => owns(service, path));
   return hadFile(touched, change) || filesOf(touched.service, change).some(isShared);

@@ -41,7 +41,7 @@ export class LinuxAgentHarness {
   platformOptions: Partial<
     Pick<
       LinuxPlatformOptions,
-      'management' | 'probe' | 'readNames' | 'spawnHook' | 'isShuttingDown' | 'clock'
+      'management' | 'probe' | 'readNames' | 'spawnHook' | 'isShuttingDown' | 'readUnits' | 'clock'
     >
   > = {};
   /** If true, the node also reports to {@link registry}, and generates ECDSA keys instead of RSA. */

@@ -44,6 +44,11 @@ export class ModelDaemon {
     return hook === 'activate' && hasFiles && this.traits.style === 'SILENT';
   }
 
+  /** Starts or restarts it without a hook. */
+  pullIn(directory: string): void {
+    if (!this.#load(directory)) this.failToLoad();
+  }
+
   failToLoad(): void {
     if (this.traits.style === 'RESTART') this.state = { ...this.state, loaded: undefined, isBlocking: false };
   }

@@ -35,6 +35,7 @@ export class ModelMachine extends LinuxAgentHarness {
   calls: HookCall[] = [];
   readonly #kernel: Kernel;
   #round: Round | undefined;
+  #profile: Profile = [];
   #version = 0;
   #onMoment = () => {};
   /** The progress file and the exit code of a hook that is running. */
@@ -55,6 +56,7 @@ export class ModelMachine extends LinuxAgentHarness {
       },
       probe: async () => (this.isBlocked || this.#isSiteDown ? 'no route' : undefined),
       isShuttingDown: async () => false,
+      readUnits: async () => this.#units,
       spawnHook: this.#spawnHook,
       clock: instantClock(),
     };
@@ -95,6 +97,7 @@ export class ModelMachine extends LinuxAgentHarness {
    */
   async update(profile: Profile, round: Round, afterCrash: () => unknown = () => {}): Promise<HookCall[]> {
     this.#round = round;
+    this.#profile = profile;
     this.#version++;
     this.calls = [];
     await this.#deliver(profile, 'update');
@@ -176,6 +179,14 @@ export class ModelMachine extends LinuxAgentHarness {
     this.#runningHook = undefined;
   }
 
+  get #units(): Record<string, string> {
+    const units = this.daemons.map(({ traits, state }, index) => [
+      `${traits.namesUnit ? '' : 'unit-'}${index}.service`,
+      JSON.stringify(state),
+    ]);
+    return Object.fromEntries(units);
+  }
+
   get #isSiteDown(): boolean {
     const outage = this.#round?.outage;
     if (outage === undefined) return false;
@@ -191,6 +202,7 @@ export class ModelMachine extends LinuxAgentHarness {
     const daemon = this.daemons[call.daemon] as ModelDaemon;
     const { state } = daemon;
     const code = this.#runHook(call, directory) ? 0 : 1;
+    this.#pullInDependency(call);
     if (progressFile !== undefined) {
       appendFileSync(progressFile, '0\n');
       this.#runningHook = { path: progressFile, code, undo: () => Object.assign(daemon, { state }) };
@@ -209,6 +221,13 @@ export class ModelMachine extends LinuxAgentHarness {
     if (!isDue || fault?.daemon !== index || fault.hook !== hook) return daemon.runHook(hook, directory);
     if (hook === 'activate') daemon.failToLoad();
     return false;
+  }
+
+  #pullInDependency({ daemon, hook, hasNewFiles }: HookCall): void {
+    const { from, to = daemon } = this.#round?.dependency ?? {};
+    const entry = this.#profile[to];
+    if (hook === 'activate' && hasNewFiles && from === daemon && to !== daemon && entry !== undefined)
+      this.daemons[to]?.pullIn(join(this.allowed, `${to}${entry.directory}`));
   }
 
   async #deliver(profile: Profile, kind?: 'update'): Promise<void> {

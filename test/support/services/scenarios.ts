@@ -14,6 +14,8 @@ export interface DaemonTraits {
   readonly style: 'RESTART' | 'RELOAD' | 'SILENT';
   /** True if only stopping it ends a block. */
   readonly isSticky: boolean;
+  /** False if its hooks do not name its systemd unit, as when they call a script. */
+  readonly namesUnit: boolean;
 }
 
 export interface ServiceEntry {
@@ -40,6 +42,8 @@ export interface Round {
         readonly when: 'NEW' | 'OLD' | 'ALWAYS';
       }
     | undefined;
+  /** With the new files, `activate` of one daemon also makes systemd start or restart another one of the profile. */
+  readonly dependency: { readonly from: number; readonly to: number } | undefined;
   /** The site is down until this many hooks other than checks have followed the rollback. */
   readonly outage: number | undefined;
   /** `at` selects one of the moments of the uninterrupted run. */
@@ -83,6 +87,7 @@ const round = fc.record({
     1,
     2,
   ),
+  dependency: sometimes(fc.record({ from: fc.nat(daemonCount - 1), to: fc.nat(daemonCount - 1) }), 2, 1),
   outage: sometimes(fc.nat(16), 1, 5),
   crash: sometimes(
     fc.record({
@@ -101,6 +106,7 @@ export const scenarios: fc.Arbitrary<Scenario> = fc.noBias(
         installed: fc.constantFrom('NO', 'NO', 'SAME_FILE', 'OTHER_FILE'),
         style: fc.constantFrom('RESTART', 'RELOAD', 'SILENT'),
         isSticky: fc.boolean(),
+        namesUnit: mostly,
       }),
     ),
     rounds: fc.array(round, { minLength: 1, maxLength: 6, size: 'max' }),
