@@ -5,7 +5,6 @@ import { status } from '@grpc/grpc-js';
 import {
   type GetRolloutResponse,
   Rollout,
-  RolloutOperation,
   RolloutState,
   RolloutServiceService as rollouts,
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
@@ -19,7 +18,6 @@ import { jsonDocument } from '../presentation/json/print.js';
 import { type View, viewOf } from '../presentation/text/view.js';
 import type { Terminal } from '../terminal.js';
 import { commandFrom, RolloutReport, undoCommand } from './report.js';
-import { withServiceFindings } from './service-warning.js';
 
 export type Call = Connection<unknown>['call'];
 
@@ -201,10 +199,7 @@ export async function showSummary(
     servesFailedProfile = false,
   } = isUndone ? Rollout.create() : rollout;
   const undo = undoCommand({ undoRevision, undoChange }, options.connection);
-  const identities = results.map(({ identity }) => identity);
-  const serviceFindings =
-    rollout.operation === RolloutOperation.UPDATE ? await withServiceFindings(call, identities) : [];
-  report.end(stopped, { commands, undo, undoDeclined, servesFailedProfile, serviceFindings });
+  report.end(stopped, { commands, undo, undoDeclined, servesFailedProfile });
   return {
     operation: operationOf(rollout),
     dryRun: false,
@@ -218,7 +213,6 @@ export async function showSummary(
     undoRevision,
     undoChange,
     undoFailedOn,
-    serviceFindings: serviceFindings.length > 0 ? serviceFindings : undefined,
   };
 }
 

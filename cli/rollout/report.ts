@@ -14,7 +14,7 @@ import { joinWords } from '../../shared/process/shell-words.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { type ConnectionOptions, connectionWords } from '../connection/options.js';
-import { examples, failedProfile } from '../presentation/describe/attention.js';
+import { failedProfile } from '../presentation/describe/attention.js';
 import { undoCaution } from '../presentation/describe/changes.js';
 import { resultOf, totalsOf } from '../presentation/describe/rollouts.js';
 import { enumName } from '../presentation/text/enum-name.js';
@@ -37,8 +37,6 @@ interface Advice {
   /** Why the provisioner has not undone the change itself. */
   readonly undoDeclined: string | undefined;
   readonly servesFailedProfile: boolean;
-  /** The rollout's nodes that have a finding about a service. */
-  readonly serviceFindings: readonly string[];
 }
 
 export class RolloutReport {
@@ -108,7 +106,7 @@ export class RolloutReport {
     else this.#draw(wasAbsent ? [`${printable(identity)} has returned, and was updated`] : []);
   }
 
-  end(stopped: string, { commands, undo, undoDeclined, servesFailedProfile, serviceFindings }: Advice): void {
+  end(stopped: string, { commands, undo, undoDeclined, servesFailedProfile }: Advice): void {
     const { nodes, failed, unfinished, undoFailedOn } = this.rollout;
     const advice = servesFailedProfile
       ? 'If only the failed nodes are at fault, continue with the untouched nodes:'
@@ -119,10 +117,7 @@ export class RolloutReport {
       `${count(nodes, 'node')}: ${totalsOf(this.rollout)}`,
       ...(servesFailedProfile ? wrapped(`${failedProfile.title} ${failedProfile.text}`) : []),
       ...this.#notes(),
-      ...(serviceFindings.length > 0 ? wrapped(serviceLine(serviceFindings)) : []),
-      ...(failed + unfinished + serviceFindings.length > 0
-        ? ['To see the state of a node, run: slipway why ID']
-        : []),
+      ...(failed + unfinished > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
       ...(undoDeclined ? wrapped(`The change was not undone: ${printable(undoDeclined)}`) : []),
       ...(undo ? ['To undo the change, run:', `  ${undo}`] : []),
       ...(undo && undoFailedOn ? wrapped(undoCaution(undoFailedOn)) : []),
@@ -166,10 +161,6 @@ export class RolloutReport {
     const { number, total } = this.#batch;
     return `${bar} ${finished}/${nodes}${failures}${total > 0 ? `, batch ${number} of ${total}` : ''}`;
   }
-}
-
-function serviceLine(identities: readonly string[]): string {
-  return `Warning: a service may not match its files on ${printable(examples(identities, identities.length))}.`;
 }
 
 function waitLine(waitingFor: string): string {

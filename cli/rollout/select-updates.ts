@@ -12,7 +12,7 @@ import { withNodeProgress } from '../presentation/text/progress.js';
 import type { Terminal } from '../terminal.js';
 import { countLeftOut, leftOutReasons, leftOutText } from './left-out.js';
 import { asOutdated, type MatchedNode } from './matched-node.js';
-import { warnAboutFailuresElsewhere, warnAboutNodes } from './update-warnings.js';
+import { warnAboutClearedFindings, warnAboutFailuresElsewhere, warnAboutNodes } from './update-warnings.js';
 
 export interface UpdateSelection {
   readonly selected: readonly MatchedNode[];
@@ -81,6 +81,11 @@ export async function selectUpdates(
   const leftOut = { ...countLeftOut(unselected), unconfirmed };
   terminal.err(leftOutText(leftOut));
   warnAboutNodes(selected, matching, plans, terminal);
+  if (force)
+    warnAboutClearedFindings(
+      selected.flatMap(({ identity }) => plans.get(identity) ?? []),
+      terminal,
+    );
   warnAboutFailuresElsewhere(await failedElsewhere(api, plan, isPartial), terminal);
   return {
     selected,

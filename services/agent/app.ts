@@ -144,6 +144,19 @@ async function start(
     ? trialRegistry({ stateDir, probe, clock, signal }, log, () => void running.shutDown())
     : undefined;
 
+  const platform = new LinuxPlatform({
+    config,
+    identity,
+    management,
+    probe: probeAnyAddress,
+    readNames: config.identity === undefined ? readMachineNames : undefined,
+    settingsPath,
+    isTrial,
+    env,
+    signal,
+    clock,
+    log,
+  });
   const running: Lifecycle = new Lifecycle({
     boot: {
       identity,
@@ -151,19 +164,7 @@ async function start(
       port: server.port,
       labels: config.labels,
       version: productVersion(),
-      platform: new LinuxPlatform({
-        config,
-        identity,
-        management,
-        probe: probeAnyAddress,
-        readNames: config.identity === undefined ? readMachineNames : undefined,
-        settingsPath,
-        isTrial,
-        env,
-        signal,
-        clock,
-        log,
-      }),
+      platform,
       newStore: () => newStore(stateDir, identity),
       openNodeKey: () => NodeKey.open(diskFiles, stateDir, identity),
       caTrust: () => ca.trust,
@@ -198,6 +199,7 @@ async function start(
         lastReport: reporting.lastReport,
         streamOpen: reporting.isStreamOpen,
         error: running.startError,
+        serviceProblems: platform.unstoppedServices(),
         ...ca.trust,
       }),
     reset: async () => {

@@ -141,7 +141,11 @@ export async function startBoot(
       upgraded,
       provisioned: provisioning
         ? undefined
-        : { runId: configuration?.runId, configurationDigest: configuration?.digest ?? '' },
+        : {
+            runId: configuration?.runId,
+            configurationDigest: configuration?.digest ?? '',
+            serviceProblems: platform.unstoppedServices?.(),
+          },
       newEventId: options.newEventId,
       clock,
       random,

@@ -45,6 +45,18 @@ export function toWireInstallation(installation: Installation): wire.Installatio
   };
 }
 
+/** Returns undefined if there are none. */
+export function toWireServiceProblems(
+  services: readonly UnstoppedService[] = [],
+): wire.ServiceProblems | undefined {
+  return services.length === 0 ? undefined : { services: boundedServices(services) };
+}
+
+/** Returns undefined if there are none. The result is bounded, and has no control character. */
+export function fromWireServiceProblems(message?: wire.ServiceProblems): UnstoppedService[] | undefined {
+  return message?.services.length ? boundedServices(message.services) : undefined;
+}
+
 function boundedServices(services: readonly wire.UnstoppedService[]): UnstoppedService[] {
   return services.slice(-maxUnstoppedServices).map(({ name, runId, message, problem }) => ({
     name: clean(name, maxBytes.text),

@@ -10,6 +10,8 @@ export interface Circumstances {
   readonly source?: 'PROFILE' | 'HELPER' | undefined;
   readonly callsHome?: boolean | undefined;
   readonly isConfigured?: boolean;
+  /** True if the node checks in, so that it can be updated. */
+  readonly isEnrolled?: boolean | undefined;
   readonly hasProfiles?: boolean;
   readonly hasHelper?: boolean;
   /** True if `features.upgrades` is on. */
@@ -24,6 +26,8 @@ const conditions = {
   CALLS_HOME: { property: 'callsHome', value: true, label: 'For a node that calls home' },
   NEW: { property: 'isConfigured', value: false, label: 'For a new node' },
   CONFIGURED: { property: 'isConfigured', value: true, label: 'For a configured node' },
+  ENROLLED: { property: 'isEnrolled', value: true, label: 'For an enrolled node' },
+  NOT_ENROLLED: { property: 'isEnrolled', value: false, label: 'For a node that is not enrolled' },
   PROFILES: { property: 'hasProfiles', value: true, label: 'With profiles' },
   HELPER: { property: 'hasHelper', value: true, label: 'With a helper' },
   NO_UPGRADES: { property: 'hasUpgrades', value: false, label: 'If upgrades are still off' },

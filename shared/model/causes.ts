@@ -533,6 +533,19 @@ export const causes = {
     ),
     rollout: 'COUNT',
   },
+  SERVICE_NOT_STOPPED: {
+    meaning: 'the node has the new files, but could not stop a dropped service',
+    remedy: step(
+      'EDIT',
+      'Restore the service in SOURCE with a deactivate hook that succeeds, update the nodes, and drop it again',
+    ),
+    rollout: 'COUNT',
+  },
+  SERVICE_UNVERIFIED: {
+    meaning: "the node has the new files, but a hook was interrupted and its service's state is unknown",
+    remedy: 'Check the service on the node. A hook that reboots the machine needs a check hook',
+    rollout: 'COUNT',
+  },
   NODE_BUSY: {
     meaning: 'another operation has the node',
     remedy: 'Wait for that operation',

@@ -91,6 +91,12 @@ export interface UnstoppedService {
   readonly problem?: ServiceProblem | undefined;
 }
 
+/** The problems of a node that does not check in, and so reports no installation. */
+export interface WithServiceProblems {
+  /** At most {@link maxUnstoppedServices}. Undefined if there are none. */
+  readonly serviceProblems?: readonly UnstoppedService[] | undefined;
+}
+
 /** Stands for the node's own `hooks` among services. It is not a valid name of a service. */
 export const nodeHooksName = '(node)';
 

@@ -14,7 +14,12 @@ import { warnAboutObstacle } from '../../connection/obstacle.js';
 import { failedElsewhere, planApiOf } from '../../connection/plan.js';
 import { filterOf, hasFilter } from '../../options/node-filter.js';
 import { withNodeProgress } from '../../presentation/text/progress.js';
-import { warnAbout, warnAboutFailuresElsewhere, warnAboutNodes } from '../../rollout/update-warnings.js';
+import {
+  warnAbout,
+  warnAboutClearedFindings,
+  warnAboutFailuresElsewhere,
+  warnAboutNodes,
+} from '../../rollout/update-warnings.js';
 import { warnOnce } from '../../terminal.js';
 import { type CommitOrder, commitWarning, findCommitOrder } from './commit-order.js';
 import { type Comparison, compareWithCurrent } from './comparison.js';
@@ -102,6 +107,7 @@ export async function warnAboutReview(
   warnAbout('the same content has already failed on', failed, terminal);
   if (selected.size === 0) return;
   const plan = { nodes: nodes.filter(({ identity }) => selected.has(identity)) };
+  if (flags.force) warnAboutClearedFindings(plan.nodes, terminal);
   const others = await failedElsewhere(planApiOf(provisioner), plan, review.hasFilter);
   warnAboutFailuresElsewhere(
     others.filter((identity) => !failed.includes(identity)),

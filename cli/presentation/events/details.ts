@@ -57,9 +57,11 @@ export function describeEvent({ details, node }: Event, view: View): string {
     case 'runFinished':
       return finished(details.value, view);
     case 'nodeConfirmed': {
-      const { after, onItsOwnWord } = details.value;
+      const { after, onItsOwnWord, serviceProblems } = details.value;
       const when = after === undefined ? '' : ` ${formatWireDuration(after)} after its run`;
-      return `confirmed${when}${onItsOwnWord ? ', self-reported' : ''}`;
+      const names = serviceProblems?.services.map(({ name }) => name).join(', ');
+      const problems = names ? `, with a problem of ${printable(names)}` : '';
+      return `confirmed${when}${onItsOwnWord ? ', self-reported' : ''}${problems}`;
     }
     case 'nodeReconfirmed':
       return details.value.configurationDigest === undefined

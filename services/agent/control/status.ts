@@ -9,6 +9,7 @@ import { messageOf } from '../../../shared/errors.js';
 import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
+import type { UnstoppedService, WithServiceProblems } from '../../../shared/model/installation.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 
@@ -31,7 +32,7 @@ export function reportFailure(error: unknown): Pick<LastReport, 'error' | 'reaso
 }
 
 /** The part of the status that only a running agent knows. */
-export interface ProcessStatus {
+export interface ProcessStatus extends WithServiceProblems {
   readonly identity: string;
   /** Empty if the node calls home. */
   readonly listen: string;
@@ -74,6 +75,8 @@ export interface AgentStatus
   readonly updateRunId?: string | undefined;
   /** The update or renewal that is being activated. The mode stays `configured` meanwhile. */
   readonly pendingUpdate?: PendingUpdateStatus | undefined;
+  /** The problems that the last activated run has left. Only a running agent reports them. */
+  readonly serviceProblems?: readonly UnstoppedService[] | undefined;
   /** When the first credential expires. RFC 3339, like `renewalDueAt`. */
   readonly credentialsExpireAt?: string;
   /** Present only if it is true. */
@@ -96,6 +99,9 @@ export function statusOf(
 ): AgentStatus {
   const mode = modes[state?.configuration?.status ?? 'WITHDRAWN'];
   const configuration = mode === 'provisioning' ? undefined : state?.configuration;
+  // The node does not learn which earlier problems an operator has acknowledged.
+  const lastRunId = configuration?.updateRunId ?? configuration?.runId;
+  const problems = process?.serviceProblems?.filter(({ runId }) => runId === lastRunId);
   return {
     running: process !== undefined,
     identity: state?.identity ?? key?.identity,
@@ -111,6 +117,7 @@ export function statusOf(
     pendingUpdate: state && pendingUpdateOf(state),
     ...(state && configuration && credentialStatus(state, key?.enrolment?.isBound === true)),
     ...process,
+    serviceProblems: problems?.length ? problems : undefined,
   };
 }
 
@@ -155,6 +162,7 @@ export function formatStatus(status: AgentStatus): string {
     ['Run', status.runId],
     ['Last update', status.updateRunId],
     ['Files', status.runId && String(status.files.length)],
+    ...(status.serviceProblems ?? []).map(({ message }) => ['Problem', message]),
     ['Credentials', expiry && `${status.credentialsExpired ? 'expired at' : 'valid until'} ${expiry}`],
     ['Renewal', expiry && (renewal ? `due at ${renewal}` : 'none, because the node is not enrolled')],
     ['Last report', report && `${report.type} to ${report.discovery} at ${report.time}, ${result}`],

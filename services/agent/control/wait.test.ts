@@ -62,6 +62,13 @@ test("fails at once with the hook's output", async () => {
   });
 });
 
+test('fails if the run has left a service with a problem', async () => {
+  const serviceProblems = [{ name: 'shop', message: 'the hook of shop was interrupted' }];
+  expect(await follow([activating, { ...configured, serviceProblems }])).toMatchObject({
+    error: 'web-1 has its files, but the hook of shop was interrupted',
+  });
+});
+
 test.each([
   [configured, { text: expect.any(String) }],
   [failed('r2'), { error: expect.stringContaining('hook of r2'), elapsedMs: 1_000 }],

@@ -9,7 +9,7 @@ import {
   type Node as WireNode,
   type Position as WirePosition,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { toWireCheckIn } from '../../../shared/grpc/installation.js';
+import { toWireCheckIn, toWireServiceProblems } from '../../../shared/grpc/installation.js';
 import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { summaryOf } from '../../../shared/masking/failure-message.js';
 import { isCallHome } from '../../../shared/model/route.js';
@@ -72,6 +72,7 @@ function wireEvent(
     node: wireNode(event.node, audience),
     runId: provisioned?.runId ?? '',
     configurationDigest: bytes(provisioned?.configurationDigest ?? ''),
+    serviceProblems: toWireServiceProblems(provisioned?.serviceProblems),
     newcomer: event.type === 'CONFLICT' ? wireNode(event.newcomer) : undefined,
     startedAt: event.node.activationFailure ? optionalTimestamp(startedAt) : undefined,
   };

@@ -7,8 +7,8 @@ import {
   type ReportRequest,
   ReportType as WireType,
 } from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import type { Installation } from '../../../shared/gen/slipway/node/v1/installation.js';
-import { fromWireInstallation } from '../../../shared/grpc/installation.js';
+import type { Installation, ServiceProblems } from '../../../shared/gen/slipway/node/v1/installation.js';
+import { fromWireInstallation, fromWireServiceProblems } from '../../../shared/grpc/installation.js';
 import {
   activationCauseSchema,
   maxActivationMessageBytes,
@@ -200,6 +200,7 @@ const reportSchema = z.object({
   enrolled: z.boolean().optional(),
   probe: z.boolean().optional(),
   checkIn: checkInSchema.optional(),
+  serviceProblems: z.custom<ServiceProblems>().transform(fromWireServiceProblems).optional(),
 });
 
 /** The port is signed, so a report that was made for one route cannot be replayed on the other. */

@@ -3,6 +3,7 @@
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
+import type { WithServiceProblems } from '../../../shared/model/installation.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { Boot } from './boot.js';
 
@@ -41,7 +42,7 @@ export interface Node extends Boot {
 }
 
 /** The configuration that a node reports having started with. */
-export interface Configured {
+export interface Configured extends WithServiceProblems {
   /** Undefined if the node reported none. */
   readonly runId: RunId | undefined;
   /** Hex SHA-256. Empty if the node reported none. */

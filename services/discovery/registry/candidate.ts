@@ -32,6 +32,6 @@ function priority(lease: Lease, candidate: Announcement): number {
 /** Keeps the earlier report's event, such as STARTUP, when an ALIVE from the same boot follows it. */
 function merged(previous: Announcement | undefined, latest: Announcement): Announcement {
   if (previous === undefined || !isSameBoot(previous, latest) || latest.type !== 'ALIVE') return latest;
-  const { type, eventId, runId, configurationDigest } = previous;
-  return { ...latest, type, eventId, runId, configurationDigest };
+  const { type, eventId, runId, configurationDigest, serviceProblems } = previous;
+  return { ...latest, type, eventId, runId, configurationDigest, serviceProblems };
 }

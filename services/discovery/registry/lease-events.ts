@@ -72,7 +72,7 @@ export class LeaseEvents {
 
   /** A duplicate has the same event ID (from any boot), or the same boot, run ID and configuration digest. */
   #emitProvisioned(lease: Lease, from: Announcement): void {
-    const { eventId, runId, configurationDigest } = from;
+    const { eventId, runId, configurationDigest, serviceProblems } = from;
     const entry = this.#provisioned.get(lease.identity);
     const retained = entry?.isDisplaced ? undefined : entry;
     const repeated = lease.provisionedEventId === eventId || retained?.eventId === eventId;
@@ -89,6 +89,7 @@ export class LeaseEvents {
       node,
       runId,
       configurationDigest,
+      ...(serviceProblems && { serviceProblems }),
     };
     this.#provisioned.add(eventId, provisionedEvent);
     this.#emit(provisionedEvent);

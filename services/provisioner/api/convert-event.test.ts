@@ -54,7 +54,10 @@ describe('an encoded event', () => {
       incomplete: 'CONFIGURED',
     }),
     OPERATOR_COMMAND: event('OPERATOR_COMMAND', { unsettled: true, force: true }),
-    NODE_CONFIRMED: event('NODE_CONFIRMED', { onItsOwnWord: true }),
+    NODE_CONFIRMED: event('NODE_CONFIRMED', {
+      onItsOwnWord: true,
+      serviceProblems: [{ name: 'shop', runId: '', message: 'failed', problem: 'UNVERIFIED' }],
+    }),
     ACTIVATION_FAILED: event('ACTIVATION_FAILED', { cause: 'AGENT_UPGRADE_FAILED' }),
     UPDATE_FAILED: event('UPDATE_FAILED', { cause: 'CUT_OFF' }),
     RESUMED: event('RESUMED', { message: 'done' }),

@@ -11,6 +11,7 @@ import {
   ReleaseCause,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { toWireServiceProblems } from '../../../shared/grpc/installation.js';
 import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { activationReason } from '../../../shared/model/activation-failure.js';
 import type { EncodeEvent } from '../history/events/log/event-log.js';
@@ -89,7 +90,8 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       const { onItsOwnWord, afterMs } = event;
       const configurationDigest = Buffer.from(event.configurationDigest, 'hex');
       const after = afterMs === undefined ? undefined : toDuration(afterMs);
-      return { $case: 'nodeConfirmed', value: { configurationDigest, onItsOwnWord, after } };
+      const serviceProblems = toWireServiceProblems(event.serviceProblems);
+      return { $case: 'nodeConfirmed', value: { configurationDigest, onItsOwnWord, after, serviceProblems } };
     }
     case 'NODE_RECONFIRMED':
       return {

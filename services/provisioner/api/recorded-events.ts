@@ -10,6 +10,7 @@ import {
   ReleaseCause,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { fromWireServiceProblems } from '../../../shared/grpc/installation.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { isCredentialId } from '../../../shared/model/installation.js';
@@ -168,6 +169,7 @@ function toDomainEvent(wire: Event, at: number, configurationDigest: string): Pr
         configurationDigest: digest,
         onItsOwnWord,
         afterMs: after && msOf(after),
+        serviceProblems: fromWireServiceProblems(details.value.serviceProblems),
         sent: node && {
           profile: node.profile || undefined,
           revision: node.revision || undefined,

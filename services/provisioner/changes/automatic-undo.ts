@@ -43,7 +43,10 @@ export async function decideUndo(
   if (context.isPaused()) return { declined: 'the site is paused' };
   const failed = await finder.failedWith(change.revision);
   if (!failed.some((node) => provesFailure(node, change)))
-    return { declined: 'no node has shown that the content is at fault, so the cause may be an outage' };
+    return {
+      declined:
+        'no node has shown that the content is at fault, so the cause may be an outage or a fault of the node',
+    };
   const earlier = `the replaced revision ${shortRevision(replaced.id)}`;
   const earlierChange = findChange(history, changeIdOf(replaced));
   const [failedEarlier] = await finder.failedNodes(history, earlierChange);

@@ -15,6 +15,7 @@ export function circumstancesOf(traits: SiteTraits = {}, record?: NodeRecord): C
     source: onlySource(traits) ?? (record && sourceOf(record)),
     callsHome: record?.address ? isCallHome(record.address) : undefined,
     isConfigured: record?.state === 'CONFIRMED',
+    isEnrolled: record && (record.checkIn ?? record.installation) !== undefined,
   };
 }
 

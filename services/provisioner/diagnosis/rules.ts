@@ -200,11 +200,8 @@ const table = {
     health: 'FAILING',
     title: 'with a dropped service that may still be running',
     meaning:
-      'An update dropped a service from a managed node, and the hook that should stop it failed. Ends with a forced update, or when the hooks of the service succeed',
-    advice: [
-      'Stop the service on the node, whose log has the output of the hook',
-      step('UPDATE', 'Then run "slipway update NAME --force" to clear this finding'),
-    ],
+      'The profile dropped a service, and the hook that should stop it failed. Ends when the hooks of the service succeed, or with the command in the advice',
+    advice: ['Stop the service on the node, whose log has the output of the hook', services.acknowledge],
     detect: services.serviceNotStopped,
   },
   SERVICE_UNVERIFIED: {
@@ -212,10 +209,10 @@ const table = {
     health: 'FAILING',
     title: 'with a service whose hook was interrupted',
     meaning:
-      'A hook was killed together with the agent, or a reboot interrupted it and no `check` hook has followed. Ends with a forced update, or when the hooks of the service succeed',
+      'A hook was killed together with the agent, or a reboot interrupted it and no `check` hook has followed. Ends when the hooks of the service succeed, or with the command in the advice',
     advice: [
       'Reload the service on the node yourself, or stop it if it should not run. A hook that reboots the machine needs a check hook',
-      step('UPDATE', 'Then run "slipway update NAME --force" to clear this finding'),
+      services.acknowledge,
     ],
     detect: services.serviceUnverified,
   },

@@ -1,6 +1,6 @@
 // Detects the findings about a node's services: those that may not be in the state that its files describe.
 
-import { step } from '../../../shared/model/advice.js';
+import { type Advice, only, step } from '../../../shared/model/advice.js';
 import { causes } from '../../../shared/model/causes.js';
 import {
   nodeHooksName,
@@ -8,13 +8,20 @@ import {
   type UnstoppedService,
 } from '../../../shared/model/installation.js';
 import type { NodeRecord } from '../model/node-record.js';
+import { serviceProblemsOf } from '../model/service-problems.js';
 import type { Detected, Subject } from './subject.js';
+
+/** The step after a repair by hand. */
+export const acknowledge: Advice = [
+  only('ENROLLED', step('UPDATE', 'Then run "slipway update NAME --force" to clear this finding')),
+  only('NOT_ENROLLED', step('RUN', 'Then run "slipway reprovision NAME" to clear this finding')),
+];
 
 /** A forced update runs no hook of a service whose files it leaves unchanged. */
 const repairByHand = [
   causes.ROLLBACK_FAILED.remedy,
   'Start or reload the service on the node yourself, or stop it if it should not run',
-  step('UPDATE', 'Then run "slipway update NAME --force" to clear this finding'),
+  acknowledge,
 ];
 
 /** The events show a failed rollback at once and for any agent. The node's own list names the services, and outlasts other updates. */
@@ -61,18 +68,8 @@ export function serviceUnverified({ record }: Subject): Detected {
   }));
 }
 
-/**
- * Uses the node's last report even if it has activated another run since, because only the node can report that a problem is
- * solved. The site cannot see a repair by hand, so a forced update acknowledges all earlier problems.
- */
 function servicesWith(wanted: ServiceProblem, record: NodeRecord): UnstoppedService[] {
-  const { installation, forcedBy = '', confirmed } = record;
-  return (
-    (installation?.unstoppedServices ?? [])
-      .filter(({ problem = 'NOT_STOPPED', runId }) => problem === wanted && runId >= forcedBy)
-      // An agent of 0.6.0 or older names no problem, and its entries also end with a provisioning.
-      .filter(({ problem, runId }) => problem !== undefined || runId >= (confirmed?.runId ?? ''))
-  );
+  return serviceProblemsOf(record).filter(({ problem }) => problem === wanted);
 }
 
 function titleOf({ name }: UnstoppedService): string {

@@ -3,7 +3,7 @@
 
 import type { ActivationCause } from '../../../shared/model/activation-failure.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { CredentialId } from '../../../shared/model/installation.js';
+import type { CredentialId, UnstoppedService } from '../../../shared/model/installation.js';
 import type { BindingChange } from './binding.js';
 import type { IncompleteState } from './incomplete-run.js';
 import type { IssuedCertificate } from './issued-certificate.js';
@@ -201,6 +201,8 @@ type EventDetails =
       readonly afterMs: number | undefined;
       /** Set if it is known. The confirmation can precede RUN_FINISHED, which otherwise brings it to the record. */
       readonly sent?: SentConfiguration | undefined;
+      /** Set only for a node that does not check in. */
+      readonly serviceProblems?: readonly UnstoppedService[] | undefined;
     }
   | {
       readonly type: 'ADDRESS_CHANGED';

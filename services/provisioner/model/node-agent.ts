@@ -5,6 +5,7 @@ import type { StatusName } from '../../../shared/grpc/errors.js';
 import type { NodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import type { DownloadProgress } from '../../../shared/model/agent-upgrade.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { WithServiceProblems } from '../../../shared/model/installation.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { SshPublicKey } from '../../../shared/trust/ssh.js';
@@ -145,7 +146,7 @@ export type RunStage =
   | 'CONFIRMED'
   | 'FAILED';
 
-export interface RunStatus {
+export interface RunStatus extends WithServiceProblems {
   readonly stage: RunStage;
   /** Hex SHA-256 of the configuration that the run committed; empty if none. */
   readonly configurationDigest: string;

@@ -3,6 +3,7 @@
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { WithServiceProblems } from '../../../shared/model/installation.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 
 /** Whether the node reported to discovery or was found by a probe. */
@@ -56,7 +57,7 @@ export interface NodeGoneEvent {
 }
 
 /** The node started with a configuration. */
-export interface ProvisionedEvent {
+export interface ProvisionedEvent extends WithServiceProblems {
   readonly type: 'PROVISIONED';
   readonly node: SightedNode;
   /** The run that sent the configuration; undefined if not reported. */

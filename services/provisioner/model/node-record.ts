@@ -5,7 +5,12 @@ import type { DownloadProgress } from '../../../shared/model/agent-upgrade.js';
 import { findCause } from '../../../shared/model/causes.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { CredentialId, CredentialKind, Installation } from '../../../shared/model/installation.js';
+import type {
+  CredentialId,
+  CredentialKind,
+  Installation,
+  UnstoppedService,
+} from '../../../shared/model/installation.js';
 import type { ReleaseCause, StepName, StopAction, UpdateRequest } from './event.js';
 import type { IncompleteState } from './incomplete-run.js';
 import type { IssuedCertificate } from './issued-certificate.js';
@@ -213,6 +218,8 @@ export interface NodeRecord {
         readonly runId: RunId;
         readonly bootId?: BootId | undefined;
         readonly configurationDigest?: string | undefined;
+        /** Set only for a node that does not check in. Read it through `serviceProblemsOf`. */
+        readonly serviceProblems?: readonly UnstoppedService[] | undefined;
       }
     | undefined;
   /** The last boot that was seen to run the confirmed configuration. */
@@ -274,7 +281,10 @@ export interface NodeRecord {
   readonly missedUpdate?: MissedUpdate | undefined;
   /** When the node last became current or only modified. That ends the updates which it had missed. */
   readonly becameCurrentAt?: number | undefined;
-  /** The last forced update that the node has activated. It acknowledges the earlier problems of the node's services. */
+  /**
+   * The run that has acknowledged the earlier problems of the node's services: a forced update, or an operator's
+   * reprovisioning of a node that cannot be updated.
+   */
   readonly forcedBy?: RunId | undefined;
   /** The last update or renewal that the node has activated since it was provisioned. */
   readonly updatedBy?: RunId | undefined;

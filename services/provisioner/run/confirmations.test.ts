@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Identity, newBootId, newRunId, parseIdentity } from '../../../shared/model/identity.js';
+import type { WithServiceProblems } from '../../../shared/model/installation.js';
 import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
 import { RecordingSink } from '../../../test/support/fakes/recording-sink.js';
 import { RunHarness } from '../../../test/support/harnesses/run-harness.js';
@@ -17,7 +18,9 @@ const confirmed = {
   onItsOwnWord: false,
 } as const;
 
-function harness(options: { readonly source?: NodeSource; readonly answer?: Promise<boolean> } = {}) {
+function harness(
+  options: { readonly source?: NodeSource; readonly answer?: Promise<WithServiceProblems> } = {},
+) {
   const clock = new FakeClock();
   const sink = new RecordingSink();
   const polls: { fence: bigint; signal: AbortSignal }[] = [];
@@ -111,7 +114,7 @@ describe('a node that does not report', () => {
   it('is polled after its run ends, and confirmed', async () => {
     const { confirmations, sink, runId, polls, clock } = harness({
       source: 'PROBED',
-      answer: Promise.resolve(true),
+      answer: Promise.resolve({}),
     });
     expect(polls).toEqual([]);
     confirmations.runEnded(runId, provisioned);
@@ -137,7 +140,7 @@ describe('a node that does not report', () => {
 
   it('is polled after an incomplete run, because it may restart by itself', async () => {
     for (const incomplete of ['CONFIGURED', 'PERHAPS_CONFIGURED'] as const) {
-      const { confirmations, runId, sink } = harness({ source: 'PROBED', answer: Promise.resolve(true) });
+      const { confirmations, runId, sink } = harness({ source: 'PROBED', answer: Promise.resolve({}) });
       confirmations.runEnded(runId, { provisioned: false, incomplete, fence: 7n });
       await settle();
       expect(sink.types).toEqual(['NODE_CONFIRMED']);

@@ -3,6 +3,7 @@
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
+import type { WithServiceProblems } from '../../../shared/model/installation.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { EventSink, SentConfiguration } from '../model/event.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
@@ -20,7 +21,7 @@ export interface PendingConfirmation {
 }
 
 /** A node's report that it started with a configuration. */
-export interface ConfirmationReport {
+export interface ConfirmationReport extends WithServiceProblems {
   readonly identity: Identity;
   readonly runId: RunId;
   /** Hex; empty if not reported. */
@@ -36,13 +37,14 @@ export interface EndOfRun {
 }
 
 /**
- * Polls a node that does not report to discovery, until it confirms or the signal is aborted. Never rejects.
+ * Polls a node that does not report to discovery, until it confirms. Resolves to undefined if the signal is aborted, and
+ * never rejects.
  */
 export type PollConfirmation = (
   pending: PendingConfirmation,
   fence: bigint,
   signal: AbortSignal,
-) => Promise<boolean>;
+) => Promise<WithServiceProblems | undefined>;
 
 export interface ConfirmationsOptions {
   readonly clock: Clock;
@@ -124,7 +126,7 @@ export class Confirmations {
     pending.polling = polling;
     void pollConfirmation(pending, fence, polling.signal).then((confirmed) => {
       if (confirmed && this.#pending.get(runId) === pending)
-        this.#whenOwned(pending, () => this.#confirm(pending));
+        this.#whenOwned(pending, () => this.#confirm(pending, confirmed));
     });
   }
 
@@ -155,14 +157,15 @@ export class Confirmations {
    *
    * @returns false if the run is not awaited, or its digest is unknown
    */
-  handleReport({ identity, runId, configurationDigest }: ConfirmationReport): boolean {
+  handleReport(report: ConfirmationReport): boolean {
+    const { identity, runId, configurationDigest } = report;
     const pending = this.#pending.get(runId);
     if (pending === undefined || pending.configurationDigest === '') return false;
     if (
       pending.node.identity === identity &&
       pending.configurationDigest === configurationDigest.toLowerCase()
     )
-      this.#confirm(pending);
+      this.#confirm(pending, report);
     return true;
   }
 
@@ -191,7 +194,10 @@ export class Confirmations {
     else pending.timer = clock.setTimer(leaseRetryMs, () => this.#whenOwned(pending, action));
   }
 
-  #confirm({ node: { identity }, runId, configurationDigest, sent, endedAt }: Pending): void {
+  #confirm(
+    { node: { identity }, runId, configurationDigest, sent, endedAt }: Pending,
+    { serviceProblems }: WithServiceProblems,
+  ): void {
     const { clock, events } = this.#options;
     const onItsOwnWord = configurationDigest === '';
     const afterMs = onItsOwnWord ? undefined : endedAt === undefined ? 0 : clock.monotonic() - endedAt;
@@ -204,6 +210,7 @@ export class Confirmations {
       onItsOwnWord,
       afterMs,
       sent,
+      serviceProblems,
     });
   }
 

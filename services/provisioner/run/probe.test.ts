@@ -68,7 +68,7 @@ describe('a node that is polled for its confirmation', () => {
         7n,
         aborter.signal,
       ).then((confirmed) => {
-        answer = confirmed;
+        answer = confirmed !== undefined;
       });
     };
     return { clock, node, poll, aborter, answer: () => answer };

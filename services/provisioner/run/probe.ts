@@ -4,7 +4,13 @@ import { backoffMs } from '../../../shared/async/backoff.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import { type Dial, type NodeAddress, type NodeAgent, NodeCallError } from '../model/node-agent.js';
+import {
+  type Dial,
+  type NodeAddress,
+  type NodeAgent,
+  NodeCallError,
+  type RunStatus,
+} from '../model/node-agent.js';
 import type { SightedNode } from '../model/node-event.js';
 import type { PendingConfirmation, PollConfirmation } from './confirmations.js';
 import { awaitsStream } from './retry/retry-policy.js';
@@ -59,10 +65,7 @@ export function createConfirmationPoller(options: ConfirmationPollerOptions): Po
     try {
       // After the restart, the node has a new boot and a new certificate.
       const node = { ...pending.node, anyBoot: true };
-      const confirmed = await withNode(dial, node, (agent) =>
-        isConfirmed(agent, pending, fence, signal, options),
-      );
-      return confirmed ?? false;
+      return await withNode(dial, node, (agent) => confirmedStatus(agent, pending, fence, signal, options));
     } finally {
       activePolls -= 1;
     }
@@ -73,27 +76,28 @@ export function createConfirmationPoller(options: ConfirmationPollerOptions): Po
         () => true,
         () => false,
       );
-      if (waited && activePolls < concurrency && (await pollOnce(pending, fence, signal))) return true;
+      if (!waited || activePolls >= concurrency) continue;
+      const status = await pollOnce(pending, fence, signal);
+      if (status !== undefined) return status;
     }
-    return false;
+    return undefined;
   };
 }
 
-async function isConfirmed(
+/** Returns undefined unless the node has started with the run's configuration. */
+async function confirmedStatus(
   agent: NodeAgent,
   { node, runId, configurationDigest }: PendingConfirmation,
   fence: bigint,
   signal: AbortSignal,
   { identifyTimeoutMs, rpcTimeoutMs, tokens }: ConfirmationPollerOptions,
-): Promise<boolean> {
+): Promise<RunStatus | undefined> {
   const found = await agent.identify({ timeoutMs: identifyTimeoutMs, signal });
-  if (found.identity !== node.identity || found.provisioning) return false;
+  if (found.identity !== node.identity || found.provisioning) return undefined;
   const session = new Session(runId, fence, tokens());
   const status = await getRunStatus(agent, session, found, { timeoutMs: rpcTimeoutMs, signal });
-  return (
-    status.stage === 'CONFIRMED' &&
-    (configurationDigest === '' || status.configurationDigest === configurationDigest)
-  );
+  const hasDigest = configurationDigest === '' || status.configurationDigest === configurationDigest;
+  return status.stage === 'CONFIRMED' && hasDigest ? status : undefined;
 }
 
 /**

@@ -9,8 +9,13 @@ import {
   RunStage,
   type SecretUse as WireSecretUse,
 } from '../../gen/slipway/node/v1/node.js';
-import { fromWireCredentialList, toWireInstallation } from '../../grpc/installation.js';
+import {
+  fromWireCredentialList,
+  toWireInstallation,
+  toWireServiceProblems,
+} from '../../grpc/installation.js';
 import { fromDuration, toTimestamp } from '../../grpc/time.js';
+import type { WithServiceProblems } from '../../model/installation.js';
 import { fitsSecretLimits, type SecretUse } from '../../model/node-files.js';
 import { configurationDigest } from '../../trust/digest.js';
 import { Secret } from '../../trust/secret.js';
@@ -91,7 +96,7 @@ export function fromInventory(inventory: Inventory): GetInventoryResponse {
 }
 
 /** @param record undefined if the node has no record of the run */
-export function fromRunRecord(record: RunRecord | undefined): GetRunStatusResponse {
+export function fromRunRecord(record: (RunRecord & WithServiceProblems) | undefined): GetRunStatusResponse {
   if (record === undefined) {
     return { stage: RunStage.NONE, configurationDigest: Buffer.of(), updatedAt: undefined };
   }
@@ -99,5 +104,6 @@ export function fromRunRecord(record: RunRecord | undefined): GetRunStatusRespon
     stage: RunStage[record.stage],
     configurationDigest: Buffer.from(record.configurationDigest, 'hex'),
     updatedAt: toTimestamp(record.updatedAt),
+    serviceProblems: toWireServiceProblems(record.serviceProblems),
   };
 }

@@ -4,6 +4,7 @@
 import { join } from 'node:path';
 import { raceAbort } from '../../async/clock.js';
 import type { RunId } from '../../model/identity.js';
+import type { WithServiceProblems } from '../../model/installation.js';
 import { signChallenge } from '../../trust/challenge.js';
 import { newX25519Pair, type X25519Pair } from '../../trust/key-transfer.js';
 import { credentialFilesOf, hostKeyNameOf } from '../state/credential-files.js';
@@ -217,9 +218,11 @@ export class Agent {
    * @returns the run's record, or undefined if the node has none
    * @throws RefusedError, AgentStoppedError
    */
-  async getRunStatus(call: Call, runId: string): Promise<RunRecord | undefined> {
+  async getRunStatus(call: Call, runId: string): Promise<(RunRecord & WithServiceProblems) | undefined> {
+    const { store, platform } = this.#options;
     await this.#mutations.admitRead('GetRunStatus', call);
-    return findRun(this.#options.store.state, runId.toLowerCase());
+    const run = findRun(store.state, runId.toLowerCase());
+    return run?.stage === 'CONFIRMED' ? { ...run, serviceProblems: platform.unstoppedServices?.() } : run;
   }
 
   /**

@@ -38,7 +38,7 @@ export interface Platform {
   /** Returns the paths, besides the delivered files, at which the node differs from its configuration. */
   driftedPaths?(): readonly string[];
 
-  /** Returns the dropped services that a hook failed to stop, or undefined if there are none. */
+  /** Returns the services that may not be in the state that the files describe, or undefined if there are none. */
   unstoppedServices?(): readonly UnstoppedService[] | undefined;
 
   /** How often an enrolled node checks its installed files. */

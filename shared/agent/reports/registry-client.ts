@@ -13,7 +13,7 @@ import {
 import { callUnary } from '../../grpc/client/call.js';
 import { keepaliveOptions, nodeChannelOptions } from '../../grpc/client/channel.js';
 import { RpcError } from '../../grpc/errors.js';
-import { toWireCheckIn } from '../../grpc/installation.js';
+import { toWireCheckIn, toWireServiceProblems } from '../../grpc/installation.js';
 import { fromDuration, toTimestamp } from '../../grpc/time.js';
 import { signReport } from '../../trust/report-envelope.js';
 import type { Secret } from '../../trust/secret.js';
@@ -142,6 +142,8 @@ function encode(report: Report): Buffer {
     enrolled: report.enrolled || undefined,
     probe: report.probe,
     checkIn: checkIn && toWireCheckIn(checkIn),
+    // A check-in has them in its installation.
+    serviceProblems: checkIn ? undefined : toWireServiceProblems(report.provisioned?.serviceProblems),
     runId: report.provisioned?.runId ?? '',
     configurationDigest: Buffer.from(report.provisioned?.configurationDigest ?? '', 'hex'),
   };

@@ -3,10 +3,11 @@
 import type { ActivationFailure } from '../../model/activation-failure.js';
 import type { CheckIn } from '../../model/check-in.js';
 import type { BootId, Identity, RunId } from '../../model/identity.js';
+import type { WithServiceProblems } from '../../model/installation.js';
 import type { NodeKeyProof } from '../../trust/node-key.js';
 
 /** The configuration that a node started with. */
-export interface Provisioned {
+export interface Provisioned extends WithServiceProblems {
   /** Undefined if no run installed the configuration. */
   readonly runId: RunId | undefined;
   /** Hex. Empty if no run installed the configuration. */

@@ -64,7 +64,7 @@ export class FleetHarness {
       ...over,
     });
     const { owns = () => true } = over;
-    const pollConfirmation = async () => false;
+    const pollConfirmation = async () => undefined;
     this.confirmations = new Confirmations({
       clock,
       events,

@@ -14,12 +14,13 @@ import type { Member } from '../../../services/provisioner/model/member.js';
 import {
   isOpen,
   type NodeRecord,
+  type RecordedInstallation,
   type RecordedUpdate,
 } from '../../../services/provisioner/model/node-record.js';
 import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
 import type { NodePresence, PresenceProbe } from '../../../services/provisioner/transport/presence.js';
 import type { Obstacle } from '../../../shared/grpc/obstacle.js';
-import { newBootId, newRunId } from '../../../shared/model/identity.js';
+import { newBootId, newRunId, type RunId } from '../../../shared/model/identity.js';
 import { FakeClock } from '../fakes/fake-clock.js';
 import { nodeRecord } from '../node-records.js';
 
@@ -41,6 +42,8 @@ export class RolloutSite {
   readonly answers: Record<string, (execute: () => void) => Refusal | undefined> = {};
   /** By node: the end of its work, instead of success. */
   readonly ends: Record<string, Partial<NodeRecord> | Partial<RecordedUpdate> | 'NEVER'> = {};
+  /** By node that checks in: what it reports together with the end of a run. */
+  readonly installations: Record<string, (runId: RunId) => Partial<RecordedInstallation>> = {};
   /** By node. The others are connected. */
   readonly presence: Record<string, NodePresence> = {};
   probe: Pick<PresenceProbe, 'probe' | 'room' | 'haveAllAnswered'> = {
@@ -194,7 +197,14 @@ export class RolloutSite {
       this.effects.push(`-${identity}`);
       this.#busy.delete(identity);
       this.change(identity, { ...success[operation], ...(operation !== 'UPDATE' && (end as object)) });
+      if (this.records.get(identity)?.checkIn) this.#reportInstallation(identity, runId);
     });
     return operation === 'UPDATE' ? runId : operation === 'RESTART' ? bootId : '';
+  }
+
+  #reportInstallation(identity: string, runId: RunId): void {
+    const { installation } = this.records.get(identity) as NodeRecord;
+    const details = this.installations[identity]?.(runId);
+    this.change(identity, { installation: { ...installation, runId, ...details } as RecordedInstallation });
   }
 }

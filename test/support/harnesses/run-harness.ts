@@ -60,7 +60,7 @@ export class RunHarness {
   readonly confirmations = new Confirmations({
     clock: this.clock,
     events: this.sink,
-    pollConfirmation: async () => false,
+    pollConfirmation: async () => undefined,
     timeoutMs: () => 120_000,
   });
   readonly startRun: StartRun;

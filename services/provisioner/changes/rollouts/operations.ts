@@ -1,6 +1,7 @@
 // Defines each rolling operation: the nodes that it skips, and when a node is finished.
 
 import { lastFinishedRun, type NodeRecord, type NodeState } from '../../model/node-record.js';
+import { awaitsServiceProblems, serviceProblemsOf } from '../../model/service-problems.js';
 import type { Claim, NodeResult, Rollout } from './rollout.js';
 
 type Baseline = Claim['before'];
@@ -73,7 +74,7 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
         return skipped('UNCHANGED', 'the node already has this configuration');
       if (update.state === 'FAILED')
         return { ...failed(update.reason, update.message), cause: update.failureCause };
-      return update.state === 'CONFIRMED' ? succeeded : undefined;
+      return update.state === 'CONFIRMED' ? confirmedResult(record, update.runId) : undefined;
     },
   },
 };
@@ -116,7 +117,7 @@ function isNewlyConfirmed(before: Baseline, { state, confirmed }: NodeRecord): b
 
 /** A node succeeds with a new confirmation. It fails with its first run that leaves it unconfigured. */
 function provisioningResult({ before }: Claim, record: NodeRecord): NodeResult | undefined {
-  if (isNewlyConfirmed(before, record)) return succeeded;
+  if (isNewlyConfirmed(before, record)) return confirmedResult(record, record.confirmed?.runId ?? '');
   const { outcome, endedAt, cause } = lastFinishedRun(record) ?? {};
   if (cause === 'AGENT_DOWNLOADING' && record.state !== 'FAILED') return undefined;
   const hasRun = endedAt !== before.lastRunAt;
@@ -126,6 +127,19 @@ function provisioningResult({ before }: Claim, record: NodeRecord): NodeResult |
     (record.stateSince !== before.stateSince && record.state === 'FAILED') ||
     (hasRun && record.reason !== '' && outcome !== 'CANCELLED' && outcome !== 'SUPERSEDED');
   return hasFailed ? failed(record.reason, record.message) : undefined;
+}
+
+/** A run that the node has confirmed still fails if it has left a service with a problem. */
+function confirmedResult(record: NodeRecord, runId: string): NodeResult | undefined {
+  if (awaitsServiceProblems(record, runId)) return undefined;
+  const problems = serviceProblemsOf(record).filter((each) => each.runId === runId);
+  if (problems.length === 0) return succeeded;
+  const isUnstopped = problems.some(({ problem }) => problem === 'NOT_STOPPED');
+  const messages = problems.map(({ message }) => message).join('; ');
+  return failed(
+    isUnstopped ? 'SERVICE_NOT_STOPPED' : 'SERVICE_UNVERIFIED',
+    `the node has the new files, but ${messages}`,
+  );
 }
 
 export function failed(reason: string, message: string): NodeResult {

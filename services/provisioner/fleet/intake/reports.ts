@@ -76,10 +76,10 @@ export class Reports {
 
   #handleReport(report: Report, verdict: Verdict['kind']): Promise<void> | undefined {
     const { confirmations, recordOf, findLoggedRun } = this.#options;
-    const { node, runId, configurationDigest } = report;
+    const { node, runId } = report;
     const { identity } = node;
     // A matching run ID and digest prove an awaited run, even while another machine may own the identity.
-    const wasAwaited = confirmations.handleReport({ identity, runId, configurationDigest });
+    const wasAwaited = confirmations.handleReport({ ...report, identity });
     if (verdict === 'CONTESTED') return undefined;
     const record = recordOf(identity);
     if (!wasAwaited && record?.confirmed?.runId !== runId) {
@@ -133,7 +133,10 @@ export class Reports {
   }
 
   /** Confirms a run that is not awaited: its timeout has passed, or another process started it. */
-  #judge({ node, runId, configurationDigest }: Report, logged: RecordedRun | undefined): void {
+  #judge(
+    { node, runId, configurationDigest, serviceProblems }: Report,
+    logged: RecordedRun | undefined,
+  ): void {
     const { confirmations, recordOf, isOwnRun, owns, events, clock, log } = this.#options;
     const { identity, address } = node;
     if (this.#isClosed || !owns(identity)) return;
@@ -150,7 +153,15 @@ export class Reports {
       const afterMs = run?.endedAt === undefined ? undefined : Math.max(0, clock.now() - run.endedAt);
       const onItsOwnWord = run?.outcome === undefined;
       confirmations.cancel(runId);
-      events.publish({ type: 'NODE_CONFIRMED', identity, runId, configurationDigest, onItsOwnWord, afterMs });
+      events.publish({
+        type: 'NODE_CONFIRMED',
+        identity,
+        runId,
+        configurationDigest,
+        onItsOwnWord,
+        afterMs,
+        serviceProblems,
+      });
     } else if (
       this.#rejected.get(identity) !== runId &&
       (run?.outcome !== undefined || !this.#isEnrolled(node))

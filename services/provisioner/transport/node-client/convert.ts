@@ -21,6 +21,7 @@ import { type RpcError, statusName } from '../../../../shared/grpc/errors.js';
 import {
   fromWireDigest,
   fromWireInstallation,
+  fromWireServiceProblems,
   toWireCredentialList,
 } from '../../../../shared/grpc/installation.js';
 import { fromDuration, toDuration } from '../../../../shared/grpc/time.js';
@@ -183,7 +184,11 @@ export function toRestartNotice({ message, restartingIn }: ReprovisionResponse):
 export function toRunStatus(reply: GetRunStatusResponse): RunStatus {
   const stage = stages.get(reply.stage);
   if (stage === undefined) throw new ReplyError('stage has an unknown value');
-  return { stage, configurationDigest: hex(reply.configurationDigest) };
+  return {
+    stage,
+    configurationDigest: hex(reply.configurationDigest),
+    serviceProblems: fromWireServiceProblems(reply.serviceProblems),
+  };
 }
 
 const stages: ReadonlyMap<number, RunStage> = new Map([

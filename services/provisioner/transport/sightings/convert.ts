@@ -6,7 +6,11 @@ import {
   NodeSource as WireSource,
 } from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
 import type { CheckIn as WireCheckIn } from '../../../../shared/gen/slipway/discovery/v1/registry.js';
-import { fromWireDigest, fromWireInstallation } from '../../../../shared/grpc/installation.js';
+import {
+  fromWireDigest,
+  fromWireInstallation,
+  fromWireServiceProblems,
+} from '../../../../shared/grpc/installation.js';
 import { fromDuration } from '../../../../shared/grpc/time.js';
 import {
   maxActivationMessageBytes,
@@ -52,6 +56,7 @@ export function toNodeEvent(event: WireEvent, discovery: string, discoveryAddres
         node,
         ...(event.type === NodeEventType.CHECKED_IN && { isCheckIn: true }),
         ...(updateFailure && { updateFailure, discoveryStartedAt: event.startedAt?.getTime() }),
+        serviceProblems: fromWireServiceProblems(event.serviceProblems),
         at: event.time?.getTime() || undefined,
         runId: parseRunId(event.runId),
         configurationDigest: event.configurationDigest.length === 32 ? hex(event.configurationDigest) : '',

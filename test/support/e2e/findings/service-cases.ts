@@ -63,8 +63,8 @@ export const serviceCases: readonly FindingCase[] = [
       );
       await node.setProfile();
       expect(await site.cli('update', node.identity)).toMatchObject({
-        code: 0,
-        out: expect.stringContaining(`may not match its files on ${node.identity}`),
+        code: 1,
+        out: expect.stringMatching(/SERVICE_NOT_STOPPED.*has the new files/s),
       });
     },
     commands: ['update'],
@@ -76,12 +76,12 @@ export const serviceCases: readonly FindingCase[] = [
       await node.provision(shopProfile(node, scene, 'true', 'one'), { managed: true });
       const pidFile = node.machine.path('hook.pid');
       await node.setProfile(shopProfile(node, scene, `echo $$ >${pidFile}; exec sleep 300`, 'one'));
-      const update = scene.site.run('update', node.identity);
+      const update = scene.site.cli('update', node.identity);
       await expect.poll(() => readOrEmpty(pidFile)).toMatch(/\n/);
       await node.machine.stop();
       process.kill(Number(readOrEmpty(pidFile)), 'SIGKILL');
       await node.start();
-      await update;
+      expect(await update).toMatchObject({ code: 1, out: expect.stringContaining('SERVICE_UNVERIFIED') });
     },
     commands: ['update'],
   },

@@ -19,6 +19,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
+import { ServiceProblems } from "../../node/v1/installation.js";
 import { ActivationFailure, CheckIn } from "./registry.js";
 
 export const protobufPackage = "slipway.discovery.v1";
@@ -247,7 +248,11 @@ export interface NodeEvent {
     | Node
     | undefined;
   /** Set if the node has an activation_failure: when this discovery process started, by its own clock. */
-  startedAt?: Date | undefined;
+  startedAt?:
+    | Date
+    | undefined;
+  /** For PROVISIONED: as in NodeReport. */
+  serviceProblems?: ServiceProblems | undefined;
 }
 
 /** The request for ListNodes. */
@@ -1146,6 +1151,7 @@ function createBaseNodeEvent(): NodeEvent {
     configurationDigest: Buffer.alloc(0),
     newcomer: undefined,
     startedAt: undefined,
+    serviceProblems: undefined,
   };
 }
 
@@ -1180,6 +1186,9 @@ export const NodeEvent: MessageFns<NodeEvent> = {
     }
     if (message.startedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.startedAt), writer.uint32(74).fork()).join();
+    }
+    if (message.serviceProblems !== undefined) {
+      ServiceProblems.encode(message.serviceProblems, writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -1269,6 +1278,14 @@ export const NodeEvent: MessageFns<NodeEvent> = {
             message.startedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.serviceProblems = ServiceProblems.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1297,6 +1314,9 @@ export const NodeEvent: MessageFns<NodeEvent> = {
       ? Node.fromPartial(object.newcomer)
       : undefined;
     message.startedAt = object.startedAt ?? undefined;
+    message.serviceProblems = (object.serviceProblems !== undefined && object.serviceProblems !== null)
+      ? ServiceProblems.fromPartial(object.serviceProblems)
+      : undefined;
     return message;
   },
 };

@@ -18,7 +18,7 @@ import {
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
 import { DownloadProgress } from "../../node/v1/agent_release.js";
-import { Installation } from "../../node/v1/installation.js";
+import { Installation, ServiceProblems } from "../../node/v1/installation.js";
 import { NodeKeyProof } from "../../node/v1/node.js";
 
 export const protobufPackage = "slipway.discovery.v1";
@@ -170,7 +170,11 @@ export interface NodeReport {
    * Marks a SHUTDOWN report that only tests whether the node reaches its site. With `enrolled`, discovery refuses it with
    * KEY_UNKNOWN unless a provisioner has sent the node's binding.
    */
-  probe?: boolean | undefined;
+  probe?:
+    | boolean
+    | undefined;
+  /** For REPORT_TYPE_PROVISIONED without `check_in`. Not set if no service has a problem. */
+  serviceProblems?: ServiceProblems | undefined;
 }
 
 export interface NodeReport_LabelsEntry {
@@ -420,6 +424,7 @@ function createBaseNodeReport(): NodeReport {
     enrolled: undefined,
     checkIn: undefined,
     probe: undefined,
+    serviceProblems: undefined,
   };
 }
 
@@ -481,6 +486,9 @@ export const NodeReport: MessageFns<NodeReport> = {
     }
     if (message.probe !== undefined) {
       writer.uint32(144).bool(message.probe);
+    }
+    if (message.serviceProblems !== undefined) {
+      ServiceProblems.encode(message.serviceProblems, writer.uint32(154).fork()).join();
     }
     return writer;
   },
@@ -645,6 +653,14 @@ export const NodeReport: MessageFns<NodeReport> = {
             message.probe = reader.bool();
             continue;
           }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.serviceProblems = ServiceProblems.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -694,6 +710,9 @@ export const NodeReport: MessageFns<NodeReport> = {
       ? CheckIn.fromPartial(object.checkIn)
       : undefined;
     message.probe = object.probe ?? undefined;
+    message.serviceProblems = (object.serviceProblems !== undefined && object.serviceProblems !== null)
+      ? ServiceProblems.fromPartial(object.serviceProblems)
+      : undefined;
     return message;
   },
 };

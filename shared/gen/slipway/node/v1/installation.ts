@@ -117,6 +117,12 @@ export interface EarlierAttribute {
   protectsData: boolean;
 }
 
+/** The list of Installation.unstopped_services, for a node that does not check in. */
+export interface ServiceProblems {
+  /** At most 16. */
+  services: UnstoppedService[];
+}
+
 /** A service that may not be in the state that the node's files describe. */
 export interface UnstoppedService {
   /** The service's name, or "(node)" for the node's own hooks. At most 200 bytes. */
@@ -555,6 +561,61 @@ export const EarlierAttribute: MessageFns<EarlierAttribute> = {
     message.attribute = object.attribute ?? "";
     message.value = object.value ?? undefined;
     message.protectsData = object.protectsData ?? false;
+    return message;
+  },
+};
+
+function createBaseServiceProblems(): ServiceProblems {
+  return { services: [] };
+}
+
+export const ServiceProblems: MessageFns<ServiceProblems> = {
+  encode(message: ServiceProblems, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.services ?? []) {
+      UnstoppedService.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ServiceProblems {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseServiceProblems();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.services.push(UnstoppedService.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ServiceProblems>): ServiceProblems {
+    return ServiceProblems.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ServiceProblems>): ServiceProblems {
+    const message = createBaseServiceProblems();
+    message.services = object.services?.map((e) => UnstoppedService.fromPartial(e)) || [];
     return message;
   },
 };

@@ -17,7 +17,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { CredentialList, FileRules, Installation } from "./installation.js";
+import { CredentialList, FileRules, Installation, ServiceProblems } from "./installation.js";
 
 export const protobufPackage = "slipway.node.v1";
 
@@ -656,7 +656,11 @@ export interface GetRunStatusResponse {
   /** The digest of the configuration that the run committed, 32 bytes. Empty if it committed none. */
   configurationDigest: Buffer;
   /** When the run reached the stage, by the node's clock. Not set for RUN_STAGE_NONE. */
-  updatedAt: Date | undefined;
+  updatedAt:
+    | Date
+    | undefined;
+  /** For RUN_STAGE_CONFIRMED. Not set if no service has a problem. */
+  serviceProblems?: ServiceProblems | undefined;
 }
 
 function createBaseIdentifyRequest(): IdentifyRequest {
@@ -3671,7 +3675,7 @@ export const GetRunStatusRequest: MessageFns<GetRunStatusRequest> = {
 };
 
 function createBaseGetRunStatusResponse(): GetRunStatusResponse {
-  return { stage: 0, configurationDigest: Buffer.alloc(0), updatedAt: undefined };
+  return { stage: 0, configurationDigest: Buffer.alloc(0), updatedAt: undefined, serviceProblems: undefined };
 }
 
 export const GetRunStatusResponse: MessageFns<GetRunStatusResponse> = {
@@ -3684,6 +3688,9 @@ export const GetRunStatusResponse: MessageFns<GetRunStatusResponse> = {
     }
     if (message.updatedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.updatedAt), writer.uint32(26).fork()).join();
+    }
+    if (message.serviceProblems !== undefined) {
+      ServiceProblems.encode(message.serviceProblems, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -3725,6 +3732,14 @@ export const GetRunStatusResponse: MessageFns<GetRunStatusResponse> = {
             message.updatedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.serviceProblems = ServiceProblems.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3745,6 +3760,9 @@ export const GetRunStatusResponse: MessageFns<GetRunStatusResponse> = {
     message.stage = object.stage ?? 0;
     message.configurationDigest = object.configurationDigest ?? Buffer.alloc(0);
     message.updatedAt = object.updatedAt ?? undefined;
+    message.serviceProblems = (object.serviceProblems !== undefined && object.serviceProblems !== null)
+      ? ServiceProblems.fromPartial(object.serviceProblems)
+      : undefined;
     return message;
   },
 };

@@ -19,6 +19,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
+import { ServiceProblems } from "../../node/v1/installation.js";
 import { HostState, IssuedCertificate, Outcome, Step, UpdateState } from "./host.js";
 import { SiteProblem } from "./problems.js";
 
@@ -853,7 +854,11 @@ export interface NodeConfirmed {
    * The time from the end of the run to the confirmation. 0 if the confirmation arrived first. Not set if
    * the run is unknown.
    */
-  after: Duration | undefined;
+  after:
+    | Duration
+    | undefined;
+  /** The services that may not run with the node's files. Set only for a node that does not check in. */
+  serviceProblems?: ServiceProblems | undefined;
 }
 
 /**
@@ -4117,7 +4122,7 @@ export const RunFinished: MessageFns<RunFinished> = {
 };
 
 function createBaseNodeConfirmed(): NodeConfirmed {
-  return { configurationDigest: Buffer.alloc(0), onItsOwnWord: false, after: undefined };
+  return { configurationDigest: Buffer.alloc(0), onItsOwnWord: false, after: undefined, serviceProblems: undefined };
 }
 
 export const NodeConfirmed: MessageFns<NodeConfirmed> = {
@@ -4130,6 +4135,9 @@ export const NodeConfirmed: MessageFns<NodeConfirmed> = {
     }
     if (message.after !== undefined) {
       Duration.encode(message.after, writer.uint32(26).fork()).join();
+    }
+    if (message.serviceProblems !== undefined) {
+      ServiceProblems.encode(message.serviceProblems, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -4171,6 +4179,14 @@ export const NodeConfirmed: MessageFns<NodeConfirmed> = {
             message.after = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.serviceProblems = ServiceProblems.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4192,6 +4208,9 @@ export const NodeConfirmed: MessageFns<NodeConfirmed> = {
     message.onItsOwnWord = object.onItsOwnWord ?? false;
     message.after = (object.after !== undefined && object.after !== null)
       ? Duration.fromPartial(object.after)
+      : undefined;
+    message.serviceProblems = (object.serviceProblems !== undefined && object.serviceProblems !== null)
+      ? ServiceProblems.fromPartial(object.serviceProblems)
       : undefined;
     return message;
   },

@@ -30,3 +30,25 @@ export namespace CredentialKind {
   export type HELPER_CERTIFICATE = typeof CredentialKind.HELPER_CERTIFICATE;
   export type UNRECOGNIZED = typeof CredentialKind.UNRECOGNIZED;
 }
+
+/** The list of Installation.unstopped_services, for a node that does not check in. */
+export interface ServiceProblems {
+  /** At most 16. */
+  services: UnstoppedService[];
+}
+
+/** A service that may not be in the state that the node's files describe. */
+export interface UnstoppedService {
+  /** The service's name, or "(node)" for the node's own hooks. At most 200 bytes. */
+  name: string;
+  /** The run whose hook failed (UUID). */
+  runId: string;
+  /** The hook and how it failed, without its output. At most 200 bytes. */
+  message: string;
+  /**
+   * NOT_STOPPED: the run dropped the service, and could not stop it. An unset or unknown value means the same.
+   * NOT_RESTORED: the run was rolled back, and the service could neither load the restored files nor be stopped.
+   * UNVERIFIED: the hook was interrupted, and its result is unknown.
+   */
+  problem?: string | undefined;
+}

@@ -3,6 +3,7 @@
 
 /* eslint-disable */
 import type { Duration } from "../../../../../grpc/duration-ms.js";
+import type { ServiceProblems } from "../../node/v1/installation.js";
 import type { HostState, IssuedCertificate, Outcome, Step, UpdateState } from "./host.js";
 import type { SiteProblem } from "./problems.js";
 
@@ -867,7 +868,11 @@ export interface NodeConfirmed {
    * The time from the end of the run to the confirmation. 0 if the confirmation arrived first. Not set if
    * the run is unknown.
    */
-  after?: Duration | undefined;
+  after?:
+    | Duration
+    | undefined;
+  /** The services that may not run with the node's files. Set only for a node that does not check in. */
+  serviceProblems?: ServiceProblems | undefined;
 }
 
 /**

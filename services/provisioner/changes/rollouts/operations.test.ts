@@ -1,0 +1,55 @@
+import { describe, expect, test } from 'vitest';
+import { newRunId } from '../../../../shared/model/identity.js';
+import type { ServiceProblem } from '../../../../shared/model/installation.js';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
+
+const problemOf = (runId: string, problem?: ServiceProblem) => [
+  { name: 'shop', runId, message: 'its hook failed', problem },
+];
+
+function enrolledSite() {
+  const site = new RolloutSite('ab');
+  site.change('a', { checkIn: { at: site.clock.now(), trustedCas: [], caStatement: 0 } });
+  return site;
+}
+
+describe.each(['UPDATE', 'REPROVISION'] as const)('%s of a node that checks in', (operation) => {
+  const run = async (site: RolloutSite) => site.end(await site.member().start(operation, { batchSize: 1 }));
+
+  test.each([
+    ['NOT_STOPPED', 'SERVICE_NOT_STOPPED'],
+    ['UNVERIFIED', 'SERVICE_UNVERIFIED'],
+    [undefined, 'SERVICE_NOT_STOPPED'],
+  ] as const)('fails, and stops the rollout, if it leaves the problem %s', async (problem, reason) => {
+    const site = enrolledSite();
+    site.installations.a = (runId) => ({ unstoppedServices: problemOf(runId, problem) });
+    expect(await run(site)).toMatchObject({ results: { a: `FAILED ${reason}` }, untouched: 'b' });
+  });
+
+  test('succeeds if only an earlier run has left a problem', async () => {
+    const site = enrolledSite();
+    const earlier = newRunId();
+    site.installations.a = () => ({ unstoppedServices: problemOf(earlier, 'NOT_RESTORED') });
+    expect((await run(site)).results).toEqual({ a: 'SUCCEEDED', b: 'SUCCEEDED' });
+  });
+
+  test('does not succeed while the details of its installation are unknown', async () => {
+    const site = enrolledSite();
+    site.installations.a = () => ({ awaitsInspection: true });
+    expect((await run(site)).results).toEqual({ a: 'FAILED TIMEOUT' });
+  });
+
+  test('does not wait for an inspection that only fetches facts', async () => {
+    const site = enrolledSite();
+    site.installations.a = () => ({ awaitsInspection: true, digest: 'ab' });
+    expect((await run(site)).results.a).toBe('SUCCEEDED');
+  });
+});
+
+test('REPROVISION fails if a node that does not check in confirms it with a problem', async () => {
+  const site = new RolloutSite('a');
+  const runId = newRunId();
+  site.ends.a = { confirmed: { at: 0, runId, serviceProblems: problemOf(runId, 'UNVERIFIED') } };
+  const { results } = await site.end(await site.member().start('REPROVISION'));
+  expect(results).toEqual({ a: 'FAILED SERVICE_UNVERIFIED' });
+});

@@ -1,0 +1,31 @@
+// Derives from a node's record which of its services may not be in the state that its files describe.
+
+import type { ServiceProblem, UnstoppedService } from '../../../shared/model/installation.js';
+import type { NodeRecord } from './node-record.js';
+
+export interface OpenProblem extends UnstoppedService {
+  readonly problem: ServiceProblem;
+}
+
+/**
+ * Uses the node's last report even if it has activated another run since, because only the node can report that a problem is
+ * solved. The site cannot see a repair by hand, so a forced update acknowledges all earlier problems.
+ */
+export function serviceProblemsOf({ installation, confirmed, forcedBy }: NodeRecord): OpenProblem[] {
+  const reported = installation === undefined ? confirmed?.serviceProblems : installation.unstoppedServices;
+  return (
+    (reported ?? [])
+      .filter(({ runId }) => runId >= (forcedBy ?? ''))
+      // An agent of 0.6.0 or older names no problem, and its entries also end with a provisioning.
+      .filter(({ problem, runId }) => problem !== undefined || runId >= (confirmed?.runId ?? ''))
+      .map((service) => ({ ...service, problem: service.problem ?? 'NOT_STOPPED' }))
+  );
+}
+
+/** Returns true if the node has confirmed a run, but the record may still lack the problems that the run has left. */
+export function awaitsServiceProblems({ checkIn, installation }: NodeRecord, runId: string): boolean {
+  if (checkIn === undefined) return false;
+  if (installation === undefined || installation.runId < runId) return true;
+  // A check-in omits a large installation.
+  return installation.awaitsInspection === true && installation.digest === undefined;
+}

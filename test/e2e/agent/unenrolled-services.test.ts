@@ -1,0 +1,60 @@
+// A node that is not enrolled never checks in, so only its confirmation can tell the site about its services.
+
+import { rmSync, writeFileSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
+import { readOrEmpty } from '../../../shared/files/text-file.js';
+import { Machine, routes } from '../../support/e2e/node-keys/machine.js';
+import { KeySite } from '../../support/e2e/node-keys/site.js';
+
+const patiently = { timeout: 90_000, interval: 200 };
+const name = 'shop.example.net';
+
+/** The hook of the service `shop` hangs while the machine has the file `hang`. */
+async function prepare(site: KeySite, isProbed: boolean): Promise<Machine> {
+  const { closed } = await freePorts(['closed']);
+  const unheard = { ...routes.dialled, discovery: `127.0.0.1:${closed}`, ca: site.path('certs/ca.pem') };
+  const machine = await Machine.prepare(site, name, isProbed ? unheard : {});
+  const activate = `test -e ${site.path('hang')} || exit 0; echo $$ >${site.path('hook.pid')}; exec sleep 300`;
+  site.configure(machine.disk, { services: { shop: { paths: [machine.path('node/shop')], activate } } });
+  site.configure('discovery', isProbed ? { targets: [machine.address] } : {});
+  site.reply(name, { files: [{ path: 'shop/conf', content: 'one' }] });
+  return machine;
+}
+
+test.each([
+  ['reports', false],
+  ['is probed', true],
+])('a node that %s is not well after an interrupted hook', { timeout: 300_000 }, async (_, isProbed) => {
+  const site = await KeySite.prepare({ node_keys: 'off', empty_store: 'open', profiles: undefined });
+  onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
+  const machine = await prepare(site, isProbed);
+  await site.startDiscovery();
+  await site.startProvisioner();
+  await machine.start();
+  await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL' });
+
+  site.reply(name, { files: [{ path: 'shop/conf', content: 'two' }] });
+  writeFileSync(site.path('hang'), '');
+  const reprovision = site.cli('reprovision', '--match', name, '--yes');
+  await expect.poll(() => readOrEmpty(site.path('hook.pid')), patiently).toMatch(/\n/);
+  await machine.stop();
+  process.kill(Number(readOrEmpty(site.path('hook.pid'))), 'SIGKILL');
+  rmSync(site.path('hang'));
+  await machine.start();
+  expect(await reprovision).toMatchObject({ code: 1, out: expect.stringContaining('SERVICE_UNVERIFIED') });
+  await expect(machine.local('wait')).rejects.toThrow(/has its files, but .*shop/s);
+
+  await machine.stop();
+  await site.restartProvisioner();
+  const failing = { health: 'FAILING', findings: [{ code: 'SERVICE_UNVERIFIED' }] };
+  expect(await site.record(name)).toMatchObject(failing);
+  const { out } = await site.cli('why', name);
+  expect(out.replaceAll(/\s+/g, ' ')).toContain(`slipway reprovision ${name}`);
+  expect(out).not.toContain('--force');
+
+  await machine.start();
+  await site.run('reprovision', name);
+  await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL', findings: [] });
+  expect((await machine.status())?.serviceProblems).toBeUndefined();
+});
