@@ -7,6 +7,11 @@ import { promisify } from 'node:util';
 /** Maps a unit's name to the time of its last change of state, and its queued job. */
 export type UnitStates = Readonly<Record<string, string>>;
 
+/** No hook names it, so it counts as a change for every service. */
+const unknownUnit = '';
+/** Each login starts or stops these units. */
+const sessionUnit = /^user(-runtime-dir)?@/;
+
 const timeoutMs = 5_000;
 const unitPatterns = ['*.service', '*.socket', '*.timer', '*.path', '*.mount'];
 const unitProperties =
@@ -35,9 +40,9 @@ export async function readUnits(): Promise<UnitStates | undefined> {
   );
 }
 
-/** Returns the names of the units whose state has changed. Without the later states, an unnamed unit stands for any. */
+/** Returns the names of the units whose state has changed. */
 export function changedUnits(before: UnitStates, after: UnitStates | undefined): string[] {
-  if (after === undefined) return [''];
+  if (after === undefined) return [unknownUnit];
   return Object.keys({ ...before, ...after }).filter((name) => before[name] !== after[name]);
 }
 
@@ -51,7 +56,8 @@ function parseUnits(output: string): UnitStates {
     const read = (property: string) => new RegExp(`^${property}=(.*)$`, 'm').exec(block)?.[1] ?? '';
     const hasFile = read('FragmentPath') !== '' && read('Transient') !== 'yes';
     const isStarted = read('InactiveExitTimestampMonotonic') !== '0' || read('Job') !== '';
-    if (hasFile && isStarted) units[read('Id')] = `${read('StateChangeTimestampMonotonic')} ${read('Job')}`;
+    if (hasFile && isStarted && !sessionUnit.test(read('Id')))
+      units[read('Id')] = `${read('StateChangeTimestampMonotonic')} ${read('Job')}`;
   }
   return units;
 }

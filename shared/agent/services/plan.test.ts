@@ -215,6 +215,7 @@ test('does not start a new service in a shared directory that the change has not
 test.each([
   ['no unit', [], 'a.activate'],
   ["only the started hook's unit", ['a.service'], 'a.activate'],
+  ['that unit and its socket', ['a.service', 'a.socket'], 'a.activate'],
   ['the unit of a new service', ['a.service', 'b.service'], 'b.deactivate a.activate'],
   ['a unit that no hook names', ['other.service'], 'b.deactivate a.activate'],
 ])(
@@ -230,3 +231,26 @@ test.each([
     expect(format(hooksOf(plan))).toBe(hooks);
   },
 );
+
+test.each([
+  ['names two units', 'systemctl restart app proxy', 'reload-web'],
+  [
+    "names a unit in the path of the service's program",
+    'systemctl restart proxy',
+    '/usr/sbin/proxy -s reload',
+  ],
+])('reloads an unreached new service if a started hook %s', (_, activate, reload) => {
+  const app = { ...service('app', '/a'), commands: { activate } };
+  const web = { ...service('web', '/etc/web'), commands: { activate: reload } };
+  const change = changeOf({ before: [app], after: [app, web], files: [edited('/a/f'), added('/etc/web/f')] });
+  const rollback = {
+    started: [{ service: 'app', hook: 'activate' }],
+    changedUnits: activate
+      .split(' ')
+      .slice(2)
+      .map((name) => `${name}.service`),
+    hasRebooted: false,
+    canProbe: false,
+  } as const;
+  expect(format(hooksOf(planSteps(change, rollback)))).toContain('web.activate');
+});

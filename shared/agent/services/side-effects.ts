@@ -1,8 +1,8 @@
 // Decides whether the hooks of other services may have started, stopped or reloaded a service's daemon.
 //
-// systemd acts on a unit's dependencies too, and a service does not declare its units. A changed unit is therefore
-// attributed to a hook only if that hook's command names it. Any other change counts for every service, and so does a
-// change of a unit that the service's own hooks name.
+// systemd acts on a unit's dependencies too, and a service does not declare its units. A started hook therefore explains a
+// changed unit only if its command names that unit and no other changed one. Any other change counts for every service,
+// and so does a change of a unit that the service's own name, hooks or paths mention.
 //
 // For example, `systemctl restart db` also restarts app.service, which requires it. The hook explains db.service, but not
 // app.service, so any service may have loaded its files.
@@ -17,20 +17,22 @@ export function mayHaveSideEffect(
   started: readonly StepRecord[],
   changedUnits: readonly string[],
 ): boolean {
-  const ownWords = wordsOf([service.name, ...Object.values(service.commands)]);
-  const startedWords = wordsOf(
-    started.map(({ service: name, hook }) =>
-      hook === 'probe' ? undefined : findService([node, ...after, ...before], name)?.commands[hook],
-    ),
-  );
-  return changedUnits.some((unit) => isNamed(unit, ownWords) || !isNamed(unit, startedWords));
+  const changed = [...new Set(changedUnits.map(withoutType))];
+  const explained = started.flatMap(({ service: name, hook }) => {
+    const command = hook === 'probe' ? '' : findService([node, ...after, ...before], name)?.commands[hook];
+    const named = namedIn(command ?? '', changed);
+    return named.length === 1 ? named : [];
+  });
+  const ownText = [service.name, ...service.paths, ...Object.values(service.commands)].join(' ');
+  return namedIn(ownText, changed).length > 0 || changed.some((unit) => !explained.includes(unit));
 }
 
-function wordsOf(commands: readonly (string | undefined)[]): ReadonlySet<string> {
-  return new Set(commands.flatMap((command) => command?.match(/[^\s;&|()<>'"`]+/g) ?? []));
+function namedIn(text: string, units: readonly string[]): string[] {
+  const words = new Set(text.match(/[^\s/;&|()<>'"`]+/g)?.map(withoutType));
+  return units.filter((unit) => words.has(unit));
 }
 
-/** systemctl adds `.service` to a name without a type. */
-function isNamed(unit: string, words: ReadonlySet<string>): boolean {
-  return words.has(unit) || words.has(unit.replace(/\.service$/, ''));
+/** A socket, timer or path unit starts the service of the same name. */
+function withoutType(unit: string): string {
+  return unit.replace(/\.(service|socket|timer|path)$/, '');
 }
