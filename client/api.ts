@@ -227,8 +227,11 @@ export interface Client {
     identity: string,
     options?: NodeCallOptions & { readonly force?: boolean | undefined },
   ): Promise<provisioner.ProvisionHostResponse>;
-  /** Returns a configured node to provisioning mode. */
-  reprovision(identity: string, options?: NodeCallOptions): Promise<provisioner.ReprovisionHostResponse>;
+  /** Returns a configured node to provisioning mode. `force` clears its findings about services. */
+  reprovision(
+    identity: string,
+    options?: NodeCallOptions & { readonly force?: boolean | undefined },
+  ): Promise<provisioner.ReprovisionHostResponse>;
   /** Restarts a node's agent. */
   restart(identity: string, options?: NodeCallOptions): Promise<fleet.RestartNodeResponse>;
   /** Stops a node's agent. */

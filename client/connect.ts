@@ -334,8 +334,8 @@ export function connect(options: ConnectOptions = {}): Client {
     resume: (message = '') => call(provisioner.resume, { message }),
     provision: (identity, { address = '', force = false } = {}) =>
       call(provisioner.provisionHost, { identity, address, force }, slow),
-    reprovision: (identity, { address = '' } = {}) =>
-      call(provisioner.reprovisionHost, { identity, address }, slow),
+    reprovision: (identity, { address = '', force } = {}) =>
+      call(provisioner.reprovisionHost, { identity, address, force }, slow),
     restart: (identity, { address = '' } = {}) => call(fleet.restartNode, { identity, address }, slow),
     shutdown: (identity, { address = '' } = {}) => call(fleet.shutdownNode, { identity, address }, slow),
     update: (identity, { force = false } = {}) =>

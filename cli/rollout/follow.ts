@@ -216,25 +216,18 @@ export async function showSummary(
   };
 }
 
-/**
- * @param before the rollout when this command started or resumed it
- * @throws SilentExitError if the rollout stopped, or a node has not succeeded or been skipped since `before`
- */
-export function checkEnd(rollout: Rollout, flags: EndFlags, before = Rollout.create()): void {
-  const error = endErrorOf(rollout, flags, before);
+/** @throws SilentExitError if the rollout stopped, or a node has neither succeeded nor been skipped */
+export function checkEnd(rollout: Rollout, flags: EndFlags): void {
+  const error = endErrorOf(rollout, flags);
   if (error !== undefined) throw error;
 }
 
 /** Returns the error that {@link checkEnd} throws. */
-export function endErrorOf(
-  rollout: Rollout,
-  { allowAbsent }: EndFlags,
-  before = Rollout.create(),
-): SilentExitError | undefined {
-  if (unreachableReasons.includes(rollout.stopReason)) return new SilentExitError(exitCodes.unreachable);
-  const unfinishedIn = ({ unfinished, absent = 0 }: Rollout) => unfinished - (allowAbsent ? absent : 0);
-  const hasFailures = rollout.failed > before.failed || unfinishedIn(rollout) > unfinishedIn(before);
-  if (hasFailures || rollout.state === RolloutState.STOPPED) return new SilentExitError(exitCodes.failed);
+export function endErrorOf(rollout: Rollout, { allowAbsent }: EndFlags): SilentExitError | undefined {
+  const { stopReason, failed, unfinished, absent = 0, state } = rollout;
+  if (unreachableReasons.includes(stopReason)) return new SilentExitError(exitCodes.unreachable);
+  const hasFailures = failed > 0 || unfinished > (allowAbsent ? absent : 0);
+  if (hasFailures || state === RolloutState.STOPPED) return new SilentExitError(exitCodes.failed);
   return undefined;
 }
 

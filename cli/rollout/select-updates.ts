@@ -12,7 +12,8 @@ import { withNodeProgress } from '../presentation/text/progress.js';
 import type { Terminal } from '../terminal.js';
 import { countLeftOut, leftOutReasons, leftOutText } from './left-out.js';
 import { asOutdated, type MatchedNode } from './matched-node.js';
-import { warnAboutClearedFindings, warnAboutFailuresElsewhere, warnAboutNodes } from './update-warnings.js';
+import { warnAboutServices } from './service-findings.js';
+import { warnAboutFailuresElsewhere, warnAboutNodes } from './update-warnings.js';
 
 export interface UpdateSelection {
   readonly selected: readonly MatchedNode[];
@@ -20,6 +21,8 @@ export interface UpdateSelection {
   /** In the order of `selected`. */
   readonly fingerprints: string[];
   readonly leftOut: LeftOutCounts;
+  /** The plans of the matching nodes. */
+  readonly plans: readonly NodePlan[];
 }
 
 export interface UpdateOptions {
@@ -81,17 +84,15 @@ export async function selectUpdates(
   const leftOut = { ...countLeftOut(unselected), unconfirmed };
   terminal.err(leftOutText(leftOut));
   warnAboutNodes(selected, matching, plans, terminal);
-  if (force)
-    warnAboutClearedFindings(
-      selected.flatMap(({ identity }) => plans.get(identity) ?? []),
-      terminal,
-    );
+  const scopePlans = matching.flatMap(({ identity }) => plans.get(identity) ?? []);
+  warnAboutServices(scopePlans, force, terminal);
   warnAboutFailuresElsewhere(await failedElsewhere(api, plan, isPartial), terminal);
   return {
     selected,
     revision: plan.revision,
     fingerprints: selected.map(({ identity }) => plans.get(identity)?.fingerprint ?? ''),
     leftOut,
+    plans: scopePlans,
   };
 }
 

@@ -59,6 +59,7 @@ import {
 import { noUpdateText } from './left-out.js';
 import { type MatchedNode, matchedNode, recordOf } from './matched-node.js';
 import { selectUpdates, type UpdateSelection } from './select-updates.js';
+import { checkUnchangedNodes } from './service-findings.js';
 import { warnAboutFilteredChanges } from './update-warnings.js';
 
 export type Provisioner = Connection<ProvisionerServiceService>;
@@ -231,10 +232,11 @@ async function selectAndRoll(
           { filter, matching, isOneUpdate, isPartial, force, allowRemoval, secret },
           terminal,
         )
-      : { selected: matching, revision: '', fingerprints: [] };
+      : { selected: matching, revision: '', fingerprints: [], plans: [] };
   if (name === 'update' && selection.selected.length > 0)
     await warnAboutFilteredChanges(provisioner, terminal);
   await roll(invocation, selection, provisioner, terminal);
+  checkUnchangedNodes(selection.plans, flags);
 }
 
 function isUpdateById({ name, identity, flags }: Omit<Invocation, 'args'>): boolean {

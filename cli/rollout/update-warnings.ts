@@ -17,8 +17,6 @@ type WarnedNode = Pick<MatchedNode, 'identity' | 'hasLocalEdits' | 'isCloned'>;
 
 const shownNames = 10;
 
-const serviceFindings = ['ROLLBACK_FAILED', 'SERVICE_NOT_STOPPED', 'SERVICE_UNVERIFIED'];
-
 /** Prints the text and the first names, or nothing if there are no names. */
 export function warnAbout(text: string, identities: readonly string[], terminal: Terminal): void {
   const names = identities.slice(0, shownNames).map((identity) => printable(identity));
@@ -29,16 +27,6 @@ export function warnAbout(text: string, identities: readonly string[], terminal:
 /** @param identities the machines outside the selection on which a selected profile has failed, or has no result yet */
 export function warnAboutFailuresElsewhere(identities: readonly string[], terminal: Terminal): void {
   warnAbout('the same profile has failed, or has no result yet, on', identities, terminal);
-}
-
-/** @param plans the plans of the nodes that get a forced update */
-export function warnAboutClearedFindings(plans: readonly NodePlan[], terminal: Terminal): void {
-  const cleared = plans.filter(({ findings }) => findings.some(({ code }) => serviceFindings.includes(code)));
-  warnAbout(
-    '--force clears the finding about a service without running its hooks; first repair the service on',
-    cleared.map(({ identity }) => identity),
-    terminal,
-  );
 }
 
 /** Warns if filters have kept a published change from some nodes, because any update delivers it. */

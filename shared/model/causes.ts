@@ -28,6 +28,8 @@ export interface Cause {
   readonly isAfterDelivery?: true;
   /** True if the failure shows that the content is at fault, so that it may start an automatic undo. */
   readonly provesFailure?: true;
+  /** True if the node has the new files, so that only the rollout remembers the failure. */
+  readonly keepsFiles?: true;
   /** True if the node has only been silent, so that it can still confirm the content. */
   readonly isOverdue?: true;
   /** True if a machine that is switched off or deleted ends a run in this way. */
@@ -535,16 +537,15 @@ export const causes = {
   },
   SERVICE_NOT_STOPPED: {
     meaning: 'the node has the new files, but could not stop a dropped service',
-    remedy: step(
-      'EDIT',
-      'Restore the service in SOURCE with a deactivate hook that succeeds, update the nodes, and drop it again',
-    ),
+    remedy: 'Stop the service on the node, and then clear the finding as "slipway why NAME" describes',
     rollout: 'COUNT',
+    keepsFiles: true,
   },
   SERVICE_UNVERIFIED: {
     meaning: "the node has the new files, but a hook was interrupted and its service's state is unknown",
-    remedy: 'Check the service on the node. A hook that reboots the machine needs a check hook',
+    remedy: 'Check the service on the node, and then clear the finding as "slipway why NAME" describes',
     rollout: 'COUNT',
+    keepsFiles: true,
   },
   NODE_BUSY: {
     meaning: 'another operation has the node',

@@ -51,8 +51,8 @@ it('continues a rollout after a restart, and lets an operator stop and resume it
   });
   void logged('restart_requested', 2).then(() => reboot(2));
   expect(await run('rollout', 'resume', id)).toMatchObject({
-    code: 0,
-    out: expect.stringContaining('2 restarted'),
+    code: 1,
+    out: expect.stringContaining('2 restarted, 1 unfinished'),
   });
 
   // A repeated request names the boot that it is for.

@@ -12,6 +12,7 @@ import { addConnectionOptions } from '../../connection/options.js';
 import { findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
 import { hasFilter } from '../../options/node-filter.js';
 import { jsonDocument } from '../../presentation/json/print.js';
+import { checkUnchangedNodes } from '../../rollout/service-findings.js';
 import { addRolloutOptions, addUpdateOptions } from '../../rollout/start.js';
 import { readCheckedCheckout } from '../../site/git/checked-checkout.js';
 import { defaultProfilesFile } from '../../site/profiles.js';
@@ -19,7 +20,7 @@ import type { Terminal } from '../../terminal.js';
 import { askAboutSkipped, askAndApply } from './approval.js';
 import { OlderRunner } from './older-runner.js';
 import { type Candidate, Proposal, readStored } from './proposal.js';
-import { prepareReview, type Review } from './review.js';
+import { plansWithFindings, prepareReview, type Review } from './review.js';
 import { type Context, type Flags, optionsOf, withUndoDefaults } from './runner.js';
 import { StoredRunner } from './stored-runner.js';
 
@@ -102,6 +103,7 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
     if (flags.json) terminal.out(jsonDocument({ ...outcome.document, ...summaryOf(review) }));
   }
   if (outcome.error !== undefined) throw outcome.error;
+  checkUnchangedNodes(plansWithFindings(review), flags);
   if (matchesNone) throw new SilentExitError(exitCodes.notFound);
 }
 

@@ -14,12 +14,8 @@ import { warnAboutObstacle } from '../../connection/obstacle.js';
 import { failedElsewhere, planApiOf } from '../../connection/plan.js';
 import { filterOf, hasFilter } from '../../options/node-filter.js';
 import { withNodeProgress } from '../../presentation/text/progress.js';
-import {
-  warnAbout,
-  warnAboutClearedFindings,
-  warnAboutFailuresElsewhere,
-  warnAboutNodes,
-} from '../../rollout/update-warnings.js';
+import { warnAboutServices } from '../../rollout/service-findings.js';
+import { warnAbout, warnAboutFailuresElsewhere, warnAboutNodes } from '../../rollout/update-warnings.js';
 import { warnOnce } from '../../terminal.js';
 import { type CommitOrder, commitWarning, findCommitOrder } from './commit-order.js';
 import { type Comparison, compareWithCurrent } from './comparison.js';
@@ -83,6 +79,12 @@ export async function prepareReview(
   };
 }
 
+/** Returns the plans of the nodes in scope that have a finding. */
+export function plansWithFindings({ plan, withFindings }: Review): NodePlan[] {
+  const names = new Set(withFindings);
+  return plan.nodes.filter(({ identity }) => names.has(identity));
+}
+
 /** Prints a warning for each risk of the change. */
 export async function warnAboutReview(
   review: Review,
@@ -103,11 +105,11 @@ export async function warnAboutReview(
     }));
   const updated = inScope.filter(({ identity }) => selected.has(identity));
   warnAboutNodes(updated, inScope, new Map(nodes.map((node) => [node.identity, node])), terminal);
+  warnAboutServices(plansWithFindings(review), flags.force === true, terminal);
   const failed = namesOf(nodes.filter((node) => node.repeatsFailure && !selected.has(node.identity)));
   warnAbout('the same content has already failed on', failed, terminal);
   if (selected.size === 0) return;
   const plan = { nodes: nodes.filter(({ identity }) => selected.has(identity)) };
-  if (flags.force) warnAboutClearedFindings(plan.nodes, terminal);
   const others = await failedElsewhere(planApiOf(provisioner), plan, review.hasFilter);
   warnAboutFailuresElsewhere(
     others.filter((identity) => !failed.includes(identity)),

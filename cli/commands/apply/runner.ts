@@ -95,6 +95,7 @@ export function joinPages(pages: readonly PlanChangeResponse[]): ChangePlan {
     omitted: pages.reduce((sum, { omitted }) => sum + omitted, 0),
     broken: pages.flatMap(({ broken }) => broken),
     outOfScope: pages.flatMap(({ outOfScope }) => outOfScope),
+    withFindings: pages.flatMap(({ withFindings }) => withFindings),
     admitted: pages.flatMap(({ admitted }) => admitted),
     booting: pages.flatMap(({ booting }) => booting),
     leftOut: sumLeftOut(pages.map(({ leftOut }) => leftOut)),

@@ -75,12 +75,14 @@ export function defineProvision(command: Command, terminal: Terminal, args: read
 }
 
 export function defineReprovision(command: Command, terminal: Terminal, args: readonly string[]): void {
+  command.option('--force', 'clear the findings about services that you have repaired by hand');
   defineOperation('reprovision', command, terminal, args, async (identity, options) => {
     const response = await withProvisioner(options, terminal, async (connection) => {
       await askIfFrozen(connection, identity, options, terminal);
       const accepted = await connection.call(connection.client.reprovisionHost, {
         identity,
         address: options.address ?? '',
+        force: options.force,
       });
       await warnAboutObstacle(connection, terminal);
       return accepted;

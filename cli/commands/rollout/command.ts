@@ -100,9 +100,6 @@ const resume: Action = async (call, id, options, terminal) => {
   const interrupt = interruptOf(terminal);
   const { rollout = Rollout.create() } = await call(rollouts.resumeRollout, { id });
   if (detach && !interrupt.aborted) return printDetached(rollout, json, terminal);
-  checkEnd(
-    (await follow(call, rollout, { json, interrupt, connection: options }, terminal)).rollout,
-    options,
-    rollout,
-  );
+  const report = await follow(call, rollout, { json, interrupt, connection: options }, terminal);
+  checkEnd(report.rollout, options);
 };

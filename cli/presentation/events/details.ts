@@ -60,7 +60,7 @@ export function describeEvent({ details, node }: Event, view: View): string {
       const { after, onItsOwnWord, serviceProblems } = details.value;
       const when = after === undefined ? '' : ` ${formatWireDuration(after)} after its run`;
       const names = serviceProblems?.services.map(({ name }) => name).join(', ');
-      const problems = names ? `, with a problem of ${printable(names)}` : '';
+      const problems = names ? `, but these services need attention: ${printable(names)}` : '';
       return `confirmed${when}${onItsOwnWord ? ', self-reported' : ''}${problems}`;
     }
     case 'nodeReconfirmed':

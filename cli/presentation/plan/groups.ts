@@ -167,6 +167,10 @@ export function effectNotes(node: NodePlan): string[] {
   if (!rulesKnown) notes.push('It is not known which hooks run, or whether the agent allows the paths.');
   if (hooks.length > 0) notes.push(`Runs the hooks of: ${list(hooks)}.`);
   if (possibleServices.length > 0) notes.push(`May run the hooks of: ${list(possibleServices)}.`);
+  for (const name of effects.droppedServices)
+    notes.push(
+      `Drops the service ${printable(name)}. Its daemon keeps running, unless it loses a file and already has a hook that stops it.`,
+    );
   for (const name of effects.servicesWithoutUndo)
     notes.push(
       `Warning: no hook could undo the new service ${printable(name)} if it cut the node off. If it affects the network, give it a deactivate hook.`,

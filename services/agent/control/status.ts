@@ -75,7 +75,7 @@ export interface AgentStatus
   readonly updateRunId?: string | undefined;
   /** The update or renewal that is being activated. The mode stays `configured` meanwhile. */
   readonly pendingUpdate?: PendingUpdateStatus | undefined;
-  /** The problems that the last activated run has left. Only a running agent reports them. */
+  /** The problems that the last activated run, or a later one, has left. Only a running agent reports them. */
   readonly serviceProblems?: readonly UnstoppedService[] | undefined;
   /** When the first credential expires. RFC 3339, like `renewalDueAt`. */
   readonly credentialsExpireAt?: string;
@@ -100,8 +100,8 @@ export function statusOf(
   const mode = modes[state?.configuration?.status ?? 'WITHDRAWN'];
   const configuration = mode === 'provisioning' ? undefined : state?.configuration;
   // The node does not learn which earlier problems an operator has acknowledged.
-  const lastRunId = configuration?.updateRunId ?? configuration?.runId;
-  const problems = process?.serviceProblems?.filter(({ runId }) => runId === lastRunId);
+  const lastRunId = configuration?.updateRunId ?? configuration?.runId ?? '';
+  const problems = process?.serviceProblems?.filter(({ runId }) => runId >= lastRunId);
   return {
     running: process !== undefined,
     identity: state?.identity ?? key?.identity,

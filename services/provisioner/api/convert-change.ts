@@ -54,6 +54,7 @@ export function toUndoDefaults(options: ListedChange['options']): UndoDefaults |
 export function toWireReview({
   selected,
   outOfScope,
+  withFindings,
   leftOut,
   matching,
   ...page
@@ -67,6 +68,7 @@ export function toWireReview({
       reason === undefined ? [] : { identity, reason },
     ),
     outOfScope: [...outOfScope],
+    withFindings: [...withFindings],
     admitted: nodes.filter(({ stage }) => stage === 'ADMITTED').map(toWireNodePlan),
     booting: selected.filter(({ stage }) => stage === 'BOOTING').map(({ identity }) => identity),
     leftOut,

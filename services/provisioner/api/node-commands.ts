@@ -32,7 +32,7 @@ import { toHost } from './convert-host.js';
 
 const identitySchema = z.object({ identity: identityArgument });
 const addressSchema = identitySchema.extend({ address: z.string() });
-const stopSchema = addressSchema.extend({ ifBootId: z.string().optional() });
+const stopSchema = addressSchema.extend({ ifBootId: z.string().optional(), force: z.boolean().optional() });
 const provisionSchema = addressSchema.extend({ force: z.boolean() });
 
 const cancelSchema = identitySchema.extend({ runId: z.string() });
@@ -65,7 +65,7 @@ export async function provisionHost(
   return { host: host && toHost(host) };
 }
 
-/** Handles ReprovisionHost, RestartNode and ShutdownNode, whose requests have the same fields. @throws RpcError */
+/** Handles ReprovisionHost, RestartNode and ShutdownNode. @throws RpcError */
 export async function stopNode(
   control: Pick<OperatorControl, 'stop'>,
   action: StopAction,

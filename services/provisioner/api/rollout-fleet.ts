@@ -24,7 +24,7 @@ export function rolloutFleet(services: readonly ServedService[]): RolloutFleet {
       case 'PROVISION':
         return call(provisioner.provisionHost, { identity, address: '', force }).then(() => '');
       case 'REPROVISION':
-        return call(provisioner.reprovisionHost, request).then(() => '');
+        return call(provisioner.reprovisionHost, { ...request, force }).then(() => '');
       case 'RESTART':
         return (await call(fleet.restartNode, request)).bootId;
       case 'SHUTDOWN':

@@ -41,6 +41,15 @@ test('a later success on another node does not end a failure', async () => {
   expect(await resultWith([rollout(3, 'db1', 'SUCCEEDED'), failure])).toBe('FAILED');
 });
 
+test.each(['SERVICE_NOT_STOPPED', 'SERVICE_UNVERIFIED'])(
+  '%s outlasts a success on another node',
+  async (reason) => {
+    const failed = { ...failure, results: [{ identity: 'web1', result: 'FAILED' as const, reason }] };
+    expect(await resultWith([rollout(3, 'db1', 'SUCCEEDED'), failed])).toBe('FAILED');
+    expect(await resultWith([rollout(3, 'web1', 'SUCCEEDED'), failed])).toBe('SUCCEEDED');
+  },
+);
+
 test('a failure that a node reports after its rollout has ended fails the change', async () => {
   const own = rollout(2, 'web1', 'SUCCEEDED');
   expect(await resultWith([own], [own.id])).toBe('FAILED');

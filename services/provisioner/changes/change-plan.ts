@@ -20,6 +20,8 @@ export interface ChangePage extends PlanPage {
   readonly selected: readonly NodePlan[];
   /** The nodes that need an update, but are not in scope. */
   readonly outOfScope: readonly string[];
+  /** The nodes in scope that have a finding. */
+  readonly withFindings: readonly string[];
   readonly leftOut: LeftOut;
   /** The number of nodes in scope. */
   readonly matching: number;
@@ -59,7 +61,10 @@ export async function planPage(plan: ChangePlan, after: string, signal: AbortSig
       for (const counter of isConfirmed ? counters[leftOutReason] : (['unconfirmed'] as const))
         leftOut[counter] += 1;
   }
-  return { ...page, selected, outOfScope, leftOut, matching: inScope.size };
+  const withFindings = active
+    .filter(({ identity, findings }) => findings.length > 0 && inScope.has(identity))
+    .map(({ identity }) => identity);
+  return { ...page, selected, outOfScope, withFindings, leftOut, matching: inScope.size };
 }
 
 /** Yields every page. @throws as {@link planPage} does */

@@ -200,7 +200,7 @@ const table = {
     health: 'FAILING',
     title: 'with a dropped service that may still be running',
     meaning:
-      'The profile dropped a service, and the hook that should stop it failed. Ends when the hooks of the service succeed, or with the command in the advice',
+      'The profile dropped a service, and the hook that should stop it failed. Ends when the hooks of the service succeed, or with a forced update or reprovisioning',
     advice: ['Stop the service on the node, whose log has the output of the hook', services.acknowledge],
     detect: services.serviceNotStopped,
   },
@@ -209,9 +209,9 @@ const table = {
     health: 'FAILING',
     title: 'with a service whose hook was interrupted',
     meaning:
-      'A hook was killed together with the agent, or a reboot interrupted it and no `check` hook has followed. Ends when the hooks of the service succeed, or with the command in the advice',
+      'A hook was killed together with the agent, or a reboot interrupted it and no `check` hook has followed. Ends when the hooks of the service succeed, or with a forced update or reprovisioning',
     advice: [
-      'Reload the service on the node yourself, or stop it if it should not run. A hook that reboots the machine needs a check hook',
+      'On the node, reload the service if it should run, and stop it otherwise. A hook that reboots the machine needs a check hook',
       services.acknowledge,
     ],
     detect: services.serviceUnverified,

@@ -13,8 +13,8 @@ import type { Detected, Subject } from './subject.js';
 
 /** The step after a repair by hand. */
 export const acknowledge: Advice = [
-  only('ENROLLED', step('UPDATE', 'Then run "slipway update NAME --force" to clear this finding')),
-  only('NOT_ENROLLED', step('RUN', 'Then run "slipway reprovision NAME" to clear this finding')),
+  only('ENROLLED', step('UPDATE', 'Afterwards, clear this finding with "slipway update NAME --force"')),
+  only('NOT_ENROLLED', step('RUN', 'Afterwards, clear this finding with "slipway reprovision NAME --force"')),
 ];
 
 /** A forced update runs no hook of a service whose files it leaves unchanged. */

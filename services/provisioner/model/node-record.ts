@@ -188,6 +188,7 @@ export interface OperatorCall {
   readonly runId: RunId;
   readonly address: string;
   readonly bootId: BootId;
+  readonly force?: true;
 }
 
 /**
@@ -281,10 +282,7 @@ export interface NodeRecord {
   readonly missedUpdate?: MissedUpdate | undefined;
   /** When the node last became current or only modified. That ends the updates which it had missed. */
   readonly becameCurrentAt?: number | undefined;
-  /**
-   * The run that has acknowledged the earlier problems of the node's services: a forced update, or an operator's
-   * reprovisioning of a node that cannot be updated.
-   */
+  /** The last forced update or reprovisioning. It acknowledges the earlier problems of the node's services. */
   readonly forcedBy?: RunId | undefined;
   /** The last update or renewal that the node has activated since it was provisioned. */
   readonly updatedBy?: RunId | undefined;

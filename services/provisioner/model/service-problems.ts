@@ -9,7 +9,7 @@ export interface OpenProblem extends UnstoppedService {
 
 /**
  * Uses the node's last report even if it has activated another run since, because only the node can report that a problem is
- * solved. The site cannot see a repair by hand, so a forced update acknowledges all earlier problems.
+ * solved. The site cannot see a repair by hand, so a forced update or reprovisioning acknowledges all earlier problems.
  */
 export function serviceProblemsOf({ installation, confirmed, forcedBy }: NodeRecord): OpenProblem[] {
   const reported = installation === undefined ? confirmed?.serviceProblems : installation.unstoppedServices;
@@ -20,6 +20,10 @@ export function serviceProblemsOf({ installation, confirmed, forcedBy }: NodeRec
       .filter(({ problem, runId }) => problem !== undefined || runId >= (confirmed?.runId ?? ''))
       .map((service) => ({ ...service, problem: service.problem ?? 'NOT_STOPPED' }))
   );
+}
+
+export function hasServiceFinding(record: NodeRecord): boolean {
+  return record.rollbackFailedAt !== undefined || serviceProblemsOf(record).length > 0;
 }
 
 /** Returns true if the node has confirmed a run, but the record may still lack the problems that the run has left. */

@@ -38,7 +38,7 @@ export interface ControlOptions extends ProvisionOptions, StopOptions {
 
 /** An operator's command for one node. */
 export type NodeCommand = Pick<ProvisionRequest, 'identity' | 'by' | 'address'> &
-  Pick<StopRequest, 'ifBootId'>;
+  Pick<StopRequest, 'ifBootId'> & { readonly force?: boolean | undefined };
 
 /** Methods throw a ControlError if the request is rejected or fails. */
 export class OperatorControl {
@@ -70,7 +70,7 @@ export class OperatorControl {
    */
   async stop(
     action: StopAction,
-    { identity, by, address, ifBootId }: NodeCommand,
+    { identity, by, address, ifBootId, force }: NodeCommand,
     signal: AbortSignal,
   ): Promise<StopResult> {
     const { records, bindingOf } = this.#options;
@@ -79,7 +79,7 @@ export class OperatorControl {
     const runId = newRunId();
     let call: OperatorCall | undefined;
     const beforeCall = ({ address, bootId }: ContactedBoot) => {
-      call = { action, by: storableText(by, 255), runId, address, bootId };
+      call = { action, by: storableText(by, 255), runId, address, bootId, ...(force && { force }) };
       records.update(identity, () => ({ callInFlight: call }));
       return records.flushBriefly();
     };

@@ -10,6 +10,12 @@ import { KeySite } from '../../support/e2e/node-keys/site.js';
 const patiently = { timeout: 90_000, interval: 200 };
 const name = 'shop.example.net';
 
+async function prepareSite(): Promise<KeySite> {
+  const site = await KeySite.prepare({ node_keys: 'off', empty_store: 'open', profiles: undefined });
+  onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
+  return site;
+}
+
 /** The hook of the service `shop` hangs while the machine has the file `hang`. */
 async function prepare(site: KeySite, isProbed: boolean): Promise<Machine> {
   const { closed } = await freePorts(['closed']);
@@ -26,8 +32,7 @@ test.each([
   ['reports', false],
   ['is probed', true],
 ])('a node that %s is not well after an interrupted hook', { timeout: 300_000 }, async (_, isProbed) => {
-  const site = await KeySite.prepare({ node_keys: 'off', empty_store: 'open', profiles: undefined });
-  onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
+  const site = await prepareSite();
   const machine = await prepare(site, isProbed);
   await site.startDiscovery();
   await site.startProvisioner();
@@ -50,11 +55,35 @@ test.each([
   const failing = { health: 'FAILING', findings: [{ code: 'SERVICE_UNVERIFIED' }] };
   expect(await site.record(name)).toMatchObject(failing);
   const { out } = await site.cli('why', name);
-  expect(out.replaceAll(/\s+/g, ' ')).toContain(`slipway reprovision ${name}`);
-  expect(out).not.toContain('--force');
+  expect(out.replaceAll(/\s+/g, ' ')).toContain(`slipway reprovision ${name} --force`);
+  expect(out).not.toContain('slipway update');
 
   await machine.start();
   await site.run('reprovision', name);
   await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL', findings: [] });
   expect((await machine.status())?.serviceProblems).toBeUndefined();
+});
+
+test('only a forced reprovisioning ends the finding about a dropped service', {
+  timeout: 300_000,
+}, async () => {
+  const site = await prepareSite();
+  const machine = await Machine.prepare(site, name, { managed: true });
+  const shop = { paths: [site.path('shop')], activate: 'true', deactivate: 'exit 1' };
+  const files = [{ path: site.path('shop/conf'), content: 'one' }];
+  site.reply(name, { files, managed_agent: { services: { shop } } });
+  await site.startDiscovery();
+  await site.startProvisioner();
+  await machine.start();
+  await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL' });
+
+  site.reply(name, { files: [{ path: 'motd', content: 'hello' }], managed_agent: { services: {} } });
+  for (const attempt of ['first', 'repeated']) {
+    const result = await site.cli('reprovision', '--all', '--yes');
+    expect(result, attempt).toMatchObject({ code: 1, out: expect.stringContaining('SERVICE_NOT_STOPPED') });
+    expect(await site.record(name), attempt).toMatchObject({ health: 'FAILING' });
+  }
+  await site.run('reprovision', '--all', '--yes', '--force');
+  await site.restartProvisioner();
+  expect(await site.record(name)).toMatchObject({ health: 'WELL', findings: [] });
 });

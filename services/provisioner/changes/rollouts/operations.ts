@@ -1,5 +1,6 @@
 // Defines each rolling operation: the nodes that it skips, and when a node is finished.
 
+import type { ServiceProblem } from '../../../../shared/model/installation.js';
 import { lastFinishedRun, type NodeRecord, type NodeState } from '../../model/node-record.js';
 import { awaitsServiceProblems, serviceProblemsOf } from '../../model/service-problems.js';
 import type { Claim, NodeResult, Rollout } from './rollout.js';
@@ -18,6 +19,12 @@ interface Operation {
   /** Returns undefined if the node is not finished. */
   resultOf(claim: Claim, record: NodeRecord): NodeResult | undefined;
 }
+
+const problemReasons: Readonly<Record<ServiceProblem, string>> = {
+  NOT_RESTORED: 'ROLLBACK_FAILED',
+  NOT_STOPPED: 'SERVICE_NOT_STOPPED',
+  UNVERIFIED: 'SERVICE_UNVERIFIED',
+};
 
 const succeeded: NodeResult = { result: 'SUCCEEDED', reason: '', message: '' };
 
@@ -74,7 +81,7 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
         return skipped('UNCHANGED', 'the node already has this configuration');
       if (update.state === 'FAILED')
         return { ...failed(update.reason, update.message), cause: update.failureCause };
-      return update.state === 'CONFIRMED' ? confirmedResult(record, update.runId) : undefined;
+      return update.state === 'CONFIRMED' ? confirmedResult(record, update.runId, update.runId) : undefined;
     },
   },
 };
@@ -117,7 +124,7 @@ function isNewlyConfirmed(before: Baseline, { state, confirmed }: NodeRecord): b
 
 /** A node succeeds with a new confirmation. It fails with its first run that leaves it unconfigured. */
 function provisioningResult({ before }: Claim, record: NodeRecord): NodeResult | undefined {
-  if (isNewlyConfirmed(before, record)) return confirmedResult(record, record.confirmed?.runId ?? '');
+  if (isNewlyConfirmed(before, record)) return confirmedResult(record, record.confirmed?.runId ?? '', '');
   const { outcome, endedAt, cause } = lastFinishedRun(record) ?? {};
   if (cause === 'AGENT_DOWNLOADING' && record.state !== 'FAILED') return undefined;
   const hasRun = endedAt !== before.lastRunAt;
@@ -129,17 +136,18 @@ function provisioningResult({ before }: Claim, record: NodeRecord): NodeResult |
   return hasFailed ? failed(record.reason, record.message) : undefined;
 }
 
-/** A run that the node has confirmed still fails if it has left a service with a problem. */
-function confirmedResult(record: NodeRecord, runId: string): NodeResult | undefined {
+/**
+ * A run that the node has confirmed still fails if a service has a problem.
+ *
+ * @param since the earliest run whose problems count
+ */
+function confirmedResult(record: NodeRecord, runId: string, since: string): NodeResult | undefined {
   if (awaitsServiceProblems(record, runId)) return undefined;
-  const problems = serviceProblemsOf(record).filter((each) => each.runId === runId);
-  if (problems.length === 0) return succeeded;
-  const isUnstopped = problems.some(({ problem }) => problem === 'NOT_STOPPED');
+  const problems = serviceProblemsOf(record).filter((each) => each.runId >= since);
+  const [first] = problems;
+  if (first === undefined) return succeeded;
   const messages = problems.map(({ message }) => message).join('; ');
-  return failed(
-    isUnstopped ? 'SERVICE_NOT_STOPPED' : 'SERVICE_UNVERIFIED',
-    `the node has the new files, but ${messages}`,
-  );
+  return failed(problemReasons[first.problem], `the node has the new files, but ${messages}`);
 }
 
 export function failed(reason: string, message: string): NodeResult {

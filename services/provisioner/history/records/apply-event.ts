@@ -194,9 +194,10 @@ function commanded(record: NodeRecord, event: EventOf<'OPERATOR_COMMAND'>, at: n
         returnRequested: record.confirmed === undefined ? record.returnRequested : true,
       };
     case 'REPROVISION': {
+      const forced = event.force && { forcedBy: event.runId };
       // The node can return, and even be provisioned, before its reply arrives.
-      if ((record.run?.runId ?? '') > runId) return { unexpectedReturnAt: undefined };
-      const requested = { ...returnRequested(by), configuredBoot: bootId };
+      if ((record.run?.runId ?? '') > runId) return { ...forced, unexpectedReturnAt: undefined };
+      const requested = { ...forced, ...returnRequested(by), configuredBoot: bootId };
       if (unsettled) return requested;
       const message = `an operator returned the node to provisioning mode (${by})`;
       const waiting = { state: 'WAITING', reason: '', message, expectConfigured: false } as const;

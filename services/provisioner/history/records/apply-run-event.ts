@@ -5,12 +5,7 @@ import { findCause } from '../../../../shared/model/causes.js';
 import type { BootId, RunId } from '../../../../shared/model/identity.js';
 import { keepEnds } from '../../../../shared/text.js';
 import type { EventOf } from '../../model/event.js';
-import {
-  lastUnconfirmedRun,
-  maxConsecutiveUpgrades,
-  recentUpgrades,
-  returnRequester,
-} from '../../model/node-past.js';
+import { lastUnconfirmedRun, maxConsecutiveUpgrades, recentUpgrades } from '../../model/node-past.js';
 import {
   findRun,
   isRefusedNewcomer,
@@ -40,17 +35,10 @@ export function started(record: NodeRecord, event: EventOf<'RUN_STARTED'>, at: n
     run: startedRun(event, at),
     previousRun: lastFinishedRun(record),
     unconfirmedRun: lastUnconfirmedRun(record),
-    ...(acknowledgesProblems(record) && { forcedBy: runId }),
     failures,
     // Rollbacks expire together with the other failures.
     rollbacks: rollbacks && { ...rollbacks, count: Math.min(rollbacks.count, failures) },
   };
-}
-
-/** A node that does not check in cannot be updated, so an operator's reprovisioning takes the place of a forced update. */
-function acknowledgesProblems(record: NodeRecord): boolean {
-  const hasProblems = record.installation === undefined && record.confirmed?.serviceProblems !== undefined;
-  return hasProblems && returnRequester(record) !== undefined;
 }
 
 export function finished(record: NodeRecord, event: EventOf<'RUN_FINISHED'>, at: number): Change {

@@ -109,6 +109,14 @@ test('bounds the rules, and withholds them from the helper', async () => {
 const withService = (hooks: object) => ({ services: { fw: { paths: ['/etc/fw'], ...hooks } } });
 const onlyActivate = withService({ activate: 'load' });
 
+test.each<[string, object, string[]]>([
+  ['dropped', {}, ['fw']],
+  ['redefined', withService({ activate: 'reload' }), []],
+])('lists the dropped services if one is %s', async (_, managed, expected) => {
+  const update = await planned({ managed_agent: onlyActivate }, { managed_agent: managed });
+  expect(effectsOf(update).droppedServices).toEqual(expected);
+});
+
 test.each<[string, object, object, string[]]>([
   ['is new', {}, onlyActivate, ['fw']],
   ['gets its first file', { managed_agent: onlyActivate }, onlyActivate, ['fw']],

@@ -33,7 +33,10 @@ type Fate = 'deleted' | 'restored' | 'leftInPlace' | 'undetermined';
 
 /** plan.proto documents the properties. */
 export interface Effects
-  extends Record<Fate | 'services' | 'possibleServices' | 'servicesWithoutUndo', string[]> {
+  extends Record<
+    Fate | 'services' | 'possibleServices' | 'droppedServices' | 'servicesWithoutUndo',
+    string[]
+  > {
   readonly nodeHooks: boolean;
   readonly rulesKnown: boolean;
   readonly lacksReconnectCheck: true | undefined;
@@ -124,7 +127,7 @@ export function effectsOf(update: PlannedUpdate): Effects {
   // A delivery does not keep its services' paths, so a dropped or redefined one may have owned any of the old files.
   const changesOldFile =
     dropped.some(({ fate }) => fate !== 'leftInPlace') || written.some((target) => before.has(target));
-  const formerServices = Object.entries(changesOldFile ? (match.installed?.digests ?? {}) : {})
+  const formerServices = Object.entries(match.installed?.digests ?? {})
     .filter(([part, digest]) => next.digests[part] !== digest)
     .flatMap(([part]) => /^\(service (.+)\)$/.exec(part)?.[1] ?? []);
   return {
@@ -139,9 +142,10 @@ export function effectsOf(update: PlannedUpdate): Effects {
     })),
     resetsTruncated: update.profileReply && installation?.earlierAttributes?.truncated ? true : undefined,
     services,
-    possibleServices: [...new Set([...possible, ...formerServices])].filter(
+    possibleServices: [...new Set([...possible, ...(changesOldFile ? formerServices : [])])].filter(
       (name) => !services.includes(name),
     ),
+    droppedServices: formerServices.filter((name) => !(managedPartName('service', name) in next.digests)),
     nodeHooks: rules?.nodeHooks ?? false,
     rulesKnown: rules !== undefined,
     lacksReconnectCheck: update.hasReconnectTimeout && !input.nodeChecksReconnect ? true : undefined,

@@ -11,6 +11,7 @@ import type { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { NodeKeysMode } from '../../model/binding.js';
 import { isUpToDate, type NodeRecord, type RecordOf } from '../../model/node-record.js';
 import type { NodeSelection } from '../../model/node-selection.js';
+import { hasServiceFinding } from '../../model/service-problems.js';
 import type { Completeness, NodeSelector } from '../../selection/selector.js';
 import type { Basis, BasisSource } from './basis.js';
 import { Evaluator, type EvaluatorOptions, type PlanEvaluation } from './evaluator.js';
@@ -266,7 +267,8 @@ export class Planner {
       return nodePlanOf(record, { ...verdict, ...unknown('NODE_BUSY') }, context);
     const isUnaffected =
       verdict.result === 'UNCHANGED' && verdict.previousProfile === undefined && isUpToDate(assessment);
-    if (detail === 'BRIEF' && isUnaffected && !context.force && !installation?.modifiedCount)
+    const needsAttention = Boolean(installation?.modifiedCount) || hasServiceFinding(record);
+    if (detail === 'BRIEF' && isUnaffected && !context.force && !needsAttention)
       return briefPlanOf(record, { result: 'UNCHANGED' }, 'CURRENT');
     return nodePlanOf(record, verdict, context);
   }

@@ -17,6 +17,8 @@ export interface FindingCase {
   readonly cause: Step;
   /** What the advice tells the operator to do by hand. */
   readonly repair?: Step;
+  /** True if the finding outlasts the "apply" that publishes the repair, and so makes it fail. */
+  readonly failsApply?: true;
   /** The words that start the commands which the operator then copies from the advice. */
   readonly commands?: readonly string[];
   /** What the operator does by hand after those commands. */

@@ -73,6 +73,7 @@ export const cases: readonly FindingCase[] = [
       node.setFlag('activate.broken', false);
       await node.setProfile();
     },
+    failsApply: true,
     commands: ['update'],
   },
   {

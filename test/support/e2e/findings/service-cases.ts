@@ -27,9 +27,19 @@ async function breakShop(node: SceneNode, scene: Scene): Promise<void> {
   node.setFlag('activate.broken');
   await node.setProfile(shopProfile(node, scene, unlessBroken(node), 'two'));
   expect(await site.cli('update', node.identity)).toMatchObject({ code: 1 });
+  await node.setProfile(shopProfile(node, scene, unlessBroken(node), 'one'));
+  await expectRetryToFail(node, scene);
   await node.setProfile(shopProfile(node, scene, unlessBroken(node), 'one', 'second'));
   await site.run('update', node.identity);
   expect((await site.cli('why', node.identity)).out).toMatch(/could not roll back the\s+service\s+shop/);
+}
+
+async function expectRetryToFail({ identity }: SceneNode, { site, isPublishing }: Scene): Promise<void> {
+  const failure = { code: 1, err: expect.stringContaining(`${identity} needed no update`) };
+  expect(await site.cli('update', '--match', identity, '--yes')).toMatchObject(failure);
+  if (!isPublishing) return;
+  const apply = ['apply', site.path('profiles.yaml'), '--yes', '--match', identity];
+  expect(await site.cli(...apply)).toMatchObject(failure);
 }
 
 export const serviceCases: readonly FindingCase[] = [
@@ -53,7 +63,8 @@ export const serviceCases: readonly FindingCase[] = [
   {
     code: 'SERVICE_NOT_STOPPED',
     ends: 'with a forced update',
-    cause: async (node, { site }) => {
+    cause: async (node, scene) => {
+      const { site } = scene;
       const directory = site.path(`${node.identity}-worker`);
       mkdirSync(directory);
       const services = { worker: { paths: [directory], activate: 'true', deactivate: 'exit 1' } };
@@ -66,6 +77,7 @@ export const serviceCases: readonly FindingCase[] = [
         code: 1,
         out: expect.stringMatching(/SERVICE_NOT_STOPPED.*has the new files/s),
       });
+      await expectRetryToFail(node, scene);
     },
     commands: ['update'],
   },

@@ -59,7 +59,8 @@ async function check(scene: Scene, node: SceneNode, each: FindingCase): Promise<
   await repair?.(node, scene);
   if (node.hasUnpublishedEdit) {
     expect(advice).toContain('"slipway apply"');
-    await scene.site.run('apply', scene.site.path('profiles.yaml'), '--yes');
+    const applied = await scene.site.cli('apply', scene.site.path('profiles.yaml'), '--yes');
+    expect(applied.code, applied.out + applied.err).toBe(each.failsApply ? 1 : 0);
   }
   for (const start of commands) {
     const command = new RegExp(`"slipway (${start}\\b[^"]*)"`).exec(advice)?.[1];

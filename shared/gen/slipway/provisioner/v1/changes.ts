@@ -216,6 +216,8 @@ export interface PlanChangeResponse {
     | undefined;
   /** The number of nodes in scope, in any state, without retired ones. */
   matching: number;
+  /** The nodes in scope whose entry in `plan` has a finding. */
+  withFindings: string[];
 }
 
 /** The request for ApplyChange. */
@@ -1333,6 +1335,7 @@ function createBasePlanChangeResponse(): PlanChangeResponse {
     booting: [],
     leftOut: undefined,
     matching: 0,
+    withFindings: [],
   };
 }
 
@@ -1361,6 +1364,9 @@ export const PlanChangeResponse: MessageFns<PlanChangeResponse> = {
     }
     if (message.matching !== undefined && message.matching !== 0) {
       writer.uint32(64).uint32(message.matching);
+    }
+    for (const v of message.withFindings ?? []) {
+      writer.uint32(74).string(v!);
     }
     return writer;
   },
@@ -1442,6 +1448,14 @@ export const PlanChangeResponse: MessageFns<PlanChangeResponse> = {
             message.matching = reader.uint32();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.withFindings.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1471,6 +1485,7 @@ export const PlanChangeResponse: MessageFns<PlanChangeResponse> = {
       ? LeftOutCounts.fromPartial(object.leftOut)
       : undefined;
     message.matching = object.matching ?? 0;
+    message.withFindings = object.withFindings?.map((e) => e) || [];
     return message;
   },
 };

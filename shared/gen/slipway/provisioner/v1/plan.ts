@@ -177,7 +177,11 @@ export interface PlanEffects {
     | boolean
     | undefined;
   /** True if the update writes another name to /etc/hostname, and the agent is too old to keep the node's identity then. */
-  mayLoseIdentity?: boolean | undefined;
+  mayLoseIdentity?:
+    | boolean
+    | undefined;
+  /** The services that a managed node loses. The site does not know whether they have a hook that stops them. */
+  droppedServices: string[];
 }
 
 /** An attribute that would return to the value that it had before Slipway set it. */
@@ -615,6 +619,7 @@ function createBasePlanEffects(): PlanEffects {
     resets: [],
     resetsTruncated: undefined,
     mayLoseIdentity: undefined,
+    droppedServices: [],
   };
 }
 
@@ -658,6 +663,9 @@ export const PlanEffects: MessageFns<PlanEffects> = {
     }
     if (message.mayLoseIdentity !== undefined) {
       writer.uint32(104).bool(message.mayLoseIdentity);
+    }
+    for (const v of message.droppedServices ?? []) {
+      writer.uint32(114).string(v!);
     }
     return writer;
   },
@@ -779,6 +787,14 @@ export const PlanEffects: MessageFns<PlanEffects> = {
             message.mayLoseIdentity = reader.bool();
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.droppedServices.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -809,6 +825,7 @@ export const PlanEffects: MessageFns<PlanEffects> = {
     message.resets = object.resets?.map((e) => AttributeReset.fromPartial(e)) || [];
     message.resetsTruncated = object.resetsTruncated ?? undefined;
     message.mayLoseIdentity = object.mayLoseIdentity ?? undefined;
+    message.droppedServices = object.droppedServices?.map((e) => e) || [];
     return message;
   },
 };

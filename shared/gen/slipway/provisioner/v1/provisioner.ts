@@ -712,7 +712,11 @@ export interface ReprovisionHostRequest {
    * If set, the call fails with FAILED_PRECONDITION and the reason BOOT_CHANGED unless the node is in this boot.
    * This makes it safe to repeat a call whose reply was lost.
    */
-  ifBootId?: string | undefined;
+  ifBootId?:
+    | string
+    | undefined;
+  /** Ends the node's findings about its services, as a forced update does. */
+  force?: boolean | undefined;
 }
 
 /** Acknowledges that the node accepted the request. */
@@ -4318,7 +4322,7 @@ export const ProvisionHostResponse: MessageFns<ProvisionHostResponse> = {
 };
 
 function createBaseReprovisionHostRequest(): ReprovisionHostRequest {
-  return { identity: "", address: "", ifBootId: undefined };
+  return { identity: "", address: "", ifBootId: undefined, force: undefined };
 }
 
 export const ReprovisionHostRequest: MessageFns<ReprovisionHostRequest> = {
@@ -4331,6 +4335,9 @@ export const ReprovisionHostRequest: MessageFns<ReprovisionHostRequest> = {
     }
     if (message.ifBootId !== undefined) {
       writer.uint32(26).string(message.ifBootId);
+    }
+    if (message.force !== undefined) {
+      writer.uint32(32).bool(message.force);
     }
     return writer;
   },
@@ -4372,6 +4379,14 @@ export const ReprovisionHostRequest: MessageFns<ReprovisionHostRequest> = {
             message.ifBootId = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4392,6 +4407,7 @@ export const ReprovisionHostRequest: MessageFns<ReprovisionHostRequest> = {
     message.identity = object.identity ?? "";
     message.address = object.address ?? "";
     message.ifBootId = object.ifBootId ?? undefined;
+    message.force = object.force ?? undefined;
     return message;
   },
 };

@@ -286,7 +286,7 @@ export interface StartRolloutRequest {
   wait:
     | Duration
     | undefined;
-  /** Passed to ProvisionHost or UpdateNode. */
+  /** Passed to ProvisionHost, ReprovisionHost or UpdateNode. */
   force: boolean;
   /**
    * For UPDATE: the plan's revision. If the profiles have another, the call fails with PROFILES_CHANGED unless the first

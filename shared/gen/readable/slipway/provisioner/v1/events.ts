@@ -979,7 +979,7 @@ export interface OperatorCommand {
   bootId: string;
   /** True if the call was sent to the node and its result is unknown. */
   unsettled: boolean;
-  /** For PROVISION: true if the operator overrode the node's fence. */
+  /** For PROVISION: true if the operator overrode the node's fence. For REPROVISION: as in the request. */
   force: boolean;
 }
 

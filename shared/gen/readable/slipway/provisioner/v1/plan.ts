@@ -160,7 +160,11 @@ export interface PlanEffects {
     | boolean
     | undefined;
   /** True if the update writes another name to /etc/hostname, and the agent is too old to keep the node's identity then. */
-  mayLoseIdentity?: boolean | undefined;
+  mayLoseIdentity?:
+    | boolean
+    | undefined;
+  /** The services that a managed node loses. The site does not know whether they have a hook that stops them. */
+  droppedServices: string[];
 }
 
 /** An attribute that would return to the value that it had before Slipway set it. */

@@ -694,7 +694,11 @@ export interface ReprovisionHostRequest {
    * If set, the call fails with FAILED_PRECONDITION and the reason BOOT_CHANGED unless the node is in this boot.
    * This makes it safe to repeat a call whose reply was lost.
    */
-  ifBootId?: string | undefined;
+  ifBootId?:
+    | string
+    | undefined;
+  /** Ends the node's findings about its services, as a forced update does. */
+  force?: boolean | undefined;
 }
 
 /** Acknowledges that the node accepted the request. */
