@@ -59,7 +59,7 @@ import {
 import { noUpdateText } from './left-out.js';
 import { type MatchedNode, matchedNode, recordOf } from './matched-node.js';
 import { selectUpdates, type UpdateSelection } from './select-updates.js';
-import { checkUnchangedNodes } from './service-findings.js';
+import { checkLeftOutNodes } from './service-findings.js';
 import { warnAboutFilteredChanges } from './update-warnings.js';
 
 export type Provisioner = Connection<ProvisionerServiceService>;
@@ -236,7 +236,7 @@ async function selectAndRoll(
   if (name === 'update' && selection.selected.length > 0)
     await warnAboutFilteredChanges(provisioner, terminal);
   await roll(invocation, selection, provisioner, terminal);
-  checkUnchangedNodes(selection.plans, flags);
+  checkLeftOutNodes(selection.plans, flags, terminal);
 }
 
 function isUpdateById({ name, identity, flags }: Omit<Invocation, 'args'>): boolean {

@@ -28,7 +28,7 @@ export interface Cause {
   readonly isAfterDelivery?: true;
   /** True if the failure shows that the content is at fault, so that it may start an automatic undo. */
   readonly provesFailure?: true;
-  /** True if the node has the new files, so that only the rollout remembers the failure. */
+  /** True if the node has the new files, and the failure counts against them only while it has a finding about a service. */
   readonly keepsFiles?: true;
   /** True if the node has only been silent, so that it can still confirm the content. */
   readonly isOverdue?: true;
@@ -546,6 +546,11 @@ export const causes = {
     remedy: 'Check the service on the node, and then clear the finding as "slipway why NAME" describes',
     rollout: 'COUNT',
     keepsFiles: true,
+  },
+  SERVICE_UNREPAIRED: {
+    meaning: 'the update had nothing to send, and the node still has a finding about a service',
+    remedy: 'Follow the advice of "slipway why NAME"',
+    rollout: 'EXEMPT',
   },
   NODE_BUSY: {
     meaning: 'another operation has the node',

@@ -12,7 +12,7 @@ import { addConnectionOptions } from '../../connection/options.js';
 import { findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
 import { hasFilter } from '../../options/node-filter.js';
 import { jsonDocument } from '../../presentation/json/print.js';
-import { checkUnchangedNodes } from '../../rollout/service-findings.js';
+import { checkLeftOutNodes } from '../../rollout/service-findings.js';
 import { addRolloutOptions, addUpdateOptions } from '../../rollout/start.js';
 import { readCheckedCheckout } from '../../site/git/checked-checkout.js';
 import { defaultProfilesFile } from '../../site/profiles.js';
@@ -103,7 +103,7 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
     if (flags.json) terminal.out(jsonDocument({ ...outcome.document, ...summaryOf(review) }));
   }
   if (outcome.error !== undefined) throw outcome.error;
-  checkUnchangedNodes(plansWithFindings(review), flags);
+  checkLeftOutNodes(plansWithFindings(review), flags, terminal);
   if (matchesNone) throw new SilentExitError(exitCodes.notFound);
 }
 

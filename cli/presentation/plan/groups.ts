@@ -169,7 +169,7 @@ export function effectNotes(node: NodePlan): string[] {
   if (possibleServices.length > 0) notes.push(`May run the hooks of: ${list(possibleServices)}.`);
   for (const name of effects.droppedServices)
     notes.push(
-      `Drops the service ${printable(name)}. Its daemon keeps running, unless it loses a file and already has a hook that stops it.`,
+      `Drops the service ${printable(name)}. It is stopped only if one of its files is removed and it has a hook for that.`,
     );
   for (const name of effects.servicesWithoutUndo)
     notes.push(

@@ -65,7 +65,7 @@ test("fails at once with the hook's output", async () => {
 test('fails if the run has left a service with a problem', async () => {
   const serviceProblems = [{ name: 'shop', message: 'the hook of shop was interrupted' }];
   expect(await follow([activating, { ...configured, serviceProblems }])).toMatchObject({
-    error: 'web-1 has its files, but the hook of shop was interrupted',
+    error: 'web-1 is configured, but a service needs attention: the hook of shop was interrupted',
   });
 });
 

@@ -99,7 +99,8 @@ function resultOf(
 ): string | undefined {
   const { identity, mode, lastReport: report, activationFailure: failure } = status;
   const problems = status.serviceProblems?.map(({ message }) => message).join('; ');
-  if (mode === 'configured' && problems) throw new StartError(`${identity} has its files, but ${problems}`);
+  if (mode === 'configured' && problems)
+    throw new StartError(`${identity} is configured, but a service needs attention: ${problems}`);
   const isAccepted = report !== undefined && report.error === undefined;
   if (mode === 'configured' && isAccepted && report.type === 'PROVISIONED')
     return `${identity} is configured, with ${count(status.files.length, 'file')}.\n`;

@@ -15,9 +15,16 @@ function rollout(startedAt: number, identity: string, result: 'FAILED' | 'SUCCEE
 type Rollout = ReturnType<typeof rollout>;
 
 /** @param rollouts newest first */
-async function resultWith(rollouts: readonly Rollout[], unresolved: readonly string[] = []) {
+async function resultWith(
+  rollouts: readonly Rollout[],
+  unresolved: readonly string[] = [],
+  nodes: object[] = [],
+) {
   const latestResults = ({ results }: Rollout) => results;
-  const results = new ContentResults({ rollouts: { latestResults } } as unknown as ContentResultsOptions);
+  const results = new ContentResults({
+    rollouts: { latestResults },
+    records: async () => nodes,
+  } as unknown as ContentResultsOptions);
   const { changes } = await readChanges({
     store: { list: async () => [{ ...change, rollout: rollouts.at(-1)?.id }] },
     revisions: { history: async () => ({ publications: [] }) },
@@ -42,11 +49,13 @@ test('a later success on another node does not end a failure', async () => {
 });
 
 test.each(['SERVICE_NOT_STOPPED', 'SERVICE_UNVERIFIED'])(
-  '%s outlasts a success on another node',
+  '%s fails a change while the node has the finding',
   async (reason) => {
     const failed = { ...failure, results: [{ identity: 'web1', result: 'FAILED' as const, reason }] };
-    expect(await resultWith([rollout(3, 'db1', 'SUCCEEDED'), failed])).toBe('FAILED');
-    expect(await resultWith([rollout(3, 'web1', 'SUCCEEDED'), failed])).toBe('SUCCEEDED');
+    const rollouts = [rollout(3, 'db1', 'SUCCEEDED'), failed];
+    const node = { identity: 'web1', installation: { unstoppedServices: [{ name: 'shop', runId: 'r1' }] } };
+    expect(await resultWith(rollouts, [], [node])).toBe('FAILED');
+    expect(await resultWith(rollouts, [], [{ ...node, forcedBy: 'r2' }])).toBe('SUCCEEDED');
   },
 );
 

@@ -3,9 +3,11 @@
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
+import { findCause } from '../../../shared/model/causes.js';
 import { type ContentFailure, contentFailureOf, isLastingFailure } from '../model/content-failure.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
 import type { NodeRecord } from '../model/node-record.js';
+import { hasServiceFinding } from '../model/service-problems.js';
 import type { KeyedEntry, KeyedStore } from '../store/keyed-store.js';
 import type { Planner } from '../updates/plan/planner.js';
 import type { RolloutSite } from './rollouts/context.js';
@@ -26,6 +28,12 @@ export interface FailedNode {
   readonly servedBy: string | undefined;
 }
 
+interface RolloutFailure {
+  readonly identity: string;
+  /** As in `Cause`. */
+  readonly keepsFiles: boolean;
+}
+
 /** The keys are `update/NAME` and `first/NAME`, for a failed update and a failed first configuration. */
 const space = 'failed-content';
 export const failedContentSchema = z.object({ runId: z.string() });
@@ -40,8 +48,8 @@ export class ContentResults implements EventSink {
   /** The run IDs that could not be stored yet, by key. */
   readonly #unwritten = new Map<string, string>();
   readonly #served = new LRUCache<string, Pick<FailedNode, 'servedBy'>>({ max: 10_000 });
-  /** Caches `failedIn`, which reads every result of its rollouts, and which views call at every poll. */
-  readonly #failedIn = new LRUCache<string, string[]>({ max: 200 });
+  /** Caches `#failuresIn`, which reads every result of its rollouts, and which views call at every poll. */
+  readonly #failedIn = new LRUCache<string, RolloutFailure[]>({ max: 200 });
 
   constructor(options: ContentResultsOptions) {
     this.#options = options;
@@ -82,6 +90,16 @@ export class ContentResults implements EventSink {
    * @throws the store's error
    */
   async failedIn(rollouts: readonly Rollout[]): Promise<string[]> {
+    const failures = await this.#failuresIn(rollouts);
+    const withFiles = failures.filter(({ keepsFiles }) => keepsFiles).map(({ identity }) => identity);
+    const records = withFiles.length === 0 ? [] : await this.#options.records(withFiles);
+    const unrepaired = new Set<string>(records.filter(hasServiceFinding).map(({ identity }) => identity));
+    return failures
+      .filter(({ identity, keepsFiles }) => !keepsFiles || unrepaired.has(identity))
+      .map(({ identity }) => identity);
+  }
+
+  async #failuresIn(rollouts: readonly Rollout[]): Promise<RolloutFailure[]> {
     const relevant = rollouts.slice(
       0,
       rollouts.findLastIndex(({ counts, lateFailure }) => counts.FAILED > 0 || lateFailure) + 1,
@@ -89,17 +107,20 @@ export class ContentResults implements EventSink {
     const key = JSON.stringify(relevant.map(({ id, counts, lateFailure }) => [id, counts, lateFailure]));
     const cached = this.#failedIn.get(key);
     if (cached !== undefined) return cached;
-    const failed = new Set<string>();
+    const failed = new Map<string, boolean>();
     for (const rollout of relevant.toReversed()) {
       for await (const { identity, result, reason, cause } of this.#options.rollouts.latestResults(rollout)) {
+        const keepsFiles = findCause(reason)?.keepsFiles === true;
         if (result === 'SUCCEEDED') failed.delete(identity);
-        else if (result === 'FAILED' && isLastingFailure(reason, cause)) failed.add(identity);
+        else if (result === 'FAILED' && (keepsFiles || isLastingFailure(reason, cause)))
+          failed.set(identity, keepsFiles);
       }
-      if (rollout.lateFailure !== undefined) failed.add(rollout.lateFailure);
+      if (rollout.lateFailure !== undefined) failed.set(rollout.lateFailure, false);
     }
-    const names = [...failed].sort().slice(0, maxRead.rollouts);
-    this.#failedIn.set(key, names);
-    return names;
+    const names = [...failed.keys()].sort().slice(0, maxRead.rollouts);
+    const failures = names.map((identity) => ({ identity, keepsFiles: failed.get(identity) === true }));
+    this.#failedIn.set(key, failures);
+    return failures;
   }
 
   /** Returns up to two failed nodes for each profile that still has their content. @throws the store's error */

@@ -52,7 +52,7 @@ const table = {
     health: 'FAILING',
     title: 'could not roll back, so the workload may be down',
     meaning:
-      'An activation failed, and so did its rollback. Ends when the hooks of the named service succeed, or with a forced update. If no service is named, it ends when the node activates another configuration',
+      'An activation failed, and so did its rollback. Ends when the hooks of the named service succeed, or with a forced update or reprovisioning. If no service is named, it ends when the node activates another configuration',
     advice: [causes.ROLLBACK_FAILED.remedy, updates.retryWithForce],
     inAnyState: true,
     detect: services.rollbackFailed,

@@ -51,8 +51,7 @@ function failedFirstConfiguration({
 
 /** Returns true if a failure counts against its content even after the node's record has dropped it. */
 export function isLastingFailure(reason: string, cause?: string): boolean {
-  const { keepsFiles = false, isOverdue = false } = findCause(reason) ?? {};
-  return keepsFiles || (concernsContent(reason, cause) && !isOverdue);
+  return concernsContent(reason, cause) && !findCause(reason)?.isOverdue;
 }
 
 /** Returns false if the site, an operator or the node's absence has caused the failure. */

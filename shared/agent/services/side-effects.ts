@@ -24,11 +24,14 @@ export function mayHaveSideEffect(
     return named.length === 1 ? named : [];
   });
   const ownText = [service.name, ...service.paths, ...Object.values(service.commands)].join(' ');
-  return namedIn(ownText, changed).length > 0 || changed.some((unit) => !explained.includes(unit));
+  return (
+    namedIn(ownText.replaceAll('/', ' '), changed).length > 0 ||
+    changed.some((unit) => !explained.includes(unit))
+  );
 }
 
 function namedIn(text: string, units: readonly string[]): string[] {
-  const words = new Set(text.match(/[^\s/;&|()<>'"`]+/g)?.map(withoutType));
+  const words = new Set(text.match(/[^\s;&|()<>'"`]+/g)?.map(withoutType));
   return units.filter((unit) => words.has(unit));
 }
 

@@ -48,7 +48,7 @@ test.each([
   rmSync(site.path('hang'));
   await machine.start();
   expect(await reprovision).toMatchObject({ code: 1, out: expect.stringContaining('SERVICE_UNVERIFIED') });
-  await expect(machine.local('wait')).rejects.toThrow(/has its files, but .*shop/s);
+  await expect(machine.local('wait')).rejects.toThrow(/needs attention: .*shop/s);
 
   await machine.stop();
   await site.restartProvisioner();

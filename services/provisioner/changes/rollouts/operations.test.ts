@@ -53,3 +53,12 @@ test('REPROVISION fails if a node that does not check in confirms it with a prob
   const { results } = await site.end(await site.member().start('REPROVISION'));
   expect(results).toEqual({ a: 'FAILED SERVICE_UNVERIFIED' });
 });
+
+test('UPDATE fails for an unchanged node with a problem, and continues with the others', async () => {
+  const site = enrolledSite();
+  const earlier = newRunId();
+  site.installations.a = () => ({ unstoppedServices: problemOf(earlier, 'NOT_RESTORED') });
+  site.ends.a = { state: 'UNCHANGED' };
+  const { results } = await site.end(await site.member().start('UPDATE', { batchSize: 1 }));
+  expect(results).toEqual({ a: 'FAILED SERVICE_UNREPAIRED', b: 'SUCCEEDED' });
+});

@@ -2,7 +2,7 @@
 
 import type { ServiceProblem } from '../../../../shared/model/installation.js';
 import { lastFinishedRun, type NodeRecord, type NodeState } from '../../model/node-record.js';
-import { awaitsServiceProblems, serviceProblemsOf } from '../../model/service-problems.js';
+import { awaitsServiceProblems, hasServiceFinding, serviceProblemsOf } from '../../model/service-problems.js';
 import type { Claim, NodeResult, Rollout } from './rollout.js';
 
 type Baseline = Claim['before'];
@@ -75,6 +75,11 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
       const { update, installation } = record;
       if (update === undefined || update.runId !== (claim.receipt || ownUpdate(claim, record)))
         return undefined;
+      if (update.state === 'UNCHANGED' && hasServiceFinding(record))
+        return failed(
+          'SERVICE_UNREPAIRED',
+          'the node already has this configuration, but a service still needs attention',
+        );
       if (update.state === 'UNCHANGED' && installation?.modifiedCount)
         return skipped('UNCHANGED', 'the only differences are local edits; pass --force to overwrite them');
       if (update.state === 'UNCHANGED')

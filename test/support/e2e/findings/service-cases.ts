@@ -35,7 +35,7 @@ async function breakShop(node: SceneNode, scene: Scene): Promise<void> {
 }
 
 async function expectRetryToFail({ identity }: SceneNode, { site, isPublishing }: Scene): Promise<void> {
-  const failure = { code: 1, err: expect.stringContaining(`${identity} needed no update`) };
+  const failure = { code: 1, err: expect.stringContaining(`no update is sent to ${identity}`) };
   expect(await site.cli('update', '--match', identity, '--yes')).toMatchObject(failure);
   if (!isPublishing) return;
   const apply = ['apply', site.path('profiles.yaml'), '--yes', '--match', identity];

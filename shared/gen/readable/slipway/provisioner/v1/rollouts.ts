@@ -241,8 +241,8 @@ export interface RolloutNode {
   result: RolloutResult;
   /**
    * The reason of the request's error, of the record or of the update, or else TIMEOUT, NODE_BUSY, UNCHANGED,
-   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT, SUPERSEDED, NAME_GONE, FROZEN, SERVICE_NOT_STOPPED or
-   * SERVICE_UNVERIFIED. It can be empty.
+   * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT, SUPERSEDED, NAME_GONE, FROZEN, SERVICE_NOT_STOPPED,
+   * SERVICE_UNVERIFIED or SERVICE_UNREPAIRED. It can be empty.
    */
   reason: string;
   /** A human-readable message of at most 1,024 bytes. */
