@@ -107,6 +107,13 @@ describe('a configured node', () => {
     expect(registry.last.provisioned).toEqual(provisioned);
   });
 
+  test('does not stop while a service has a problem', async () => {
+    const serviceProblems = [{ name: 'shop', runId: newRunId(), message: 'failed' }];
+    newReporter({ ...provisioned, serviceProblems }).start();
+    await clock.advance(3_600_000);
+    expect(registry.reports).toHaveLength(361);
+  });
+
   test('counts the ten minutes from the first accepted report', async () => {
     registry.answer = () => {
       throw new RpcError(status.UNAVAILABLE, 'away');

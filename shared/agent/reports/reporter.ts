@@ -144,13 +144,15 @@ export class Reporter {
   }
 
   async #reportProvisioned(signal: AbortSignal, event: Event): Promise<void> {
-    const { clock, checkIn } = this.#options;
+    const { clock, checkIn, provisioned } = this.#options;
+    // A site that is restored later must still learn of a service's problem.
+    const mayStop = provisioned?.serviceProblems === undefined;
     for (;;) {
       const intervalMs = await this.#deliver(event, signal);
       this.#content.acceptedAt ??= clock.monotonic();
       // Never stop after a check-in: CallHomeRegistry then sets no retry timer, and waits for the next report.
       const wasCheckIn = this.#content.json !== undefined;
-      if (this.#isRoutine() && !wasCheckIn && checkIn?.() === undefined) return;
+      if (mayStop && this.#isRoutine() && !wasCheckIn && checkIn?.() === undefined) return;
       await sleep(clock, this.#nextDelayMs(intervalMs), signal);
     }
   }

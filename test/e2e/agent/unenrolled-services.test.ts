@@ -1,11 +1,13 @@
 // A node that is not enrolled never checks in, so only its confirmation can tell the site about its services.
 
 import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../../cli/demo/launch/ports.js';
 import { readOrEmpty } from '../../../shared/files/text-file.js';
 import { Machine, routes } from '../../support/e2e/node-keys/machine.js';
 import { KeySite } from '../../support/e2e/node-keys/site.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const patiently = { timeout: 90_000, interval: 200 };
 const name = 'shop.example.net';
@@ -64,7 +66,7 @@ test.each([
   expect((await machine.status())?.serviceProblems).toBeUndefined();
 });
 
-test('only a forced reprovisioning ends the finding about a dropped service', {
+test('only a forced reprovisioning ends the finding about a dropped service, and a restore does not', {
   timeout: 300_000,
 }, async () => {
   const site = await prepareSite();
@@ -77,13 +79,23 @@ test('only a forced reprovisioning ends the finding about a dropped service', {
   await machine.start();
   await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL' });
 
+  const archive = join(temporaryDirectory(), 'site.tar.gz');
+  await site.run('backup', archive, '--site', site.directory);
   site.reply(name, { files: [{ path: 'motd', content: 'hello' }], managed_agent: { services: {} } });
   for (const attempt of ['first', 'repeated']) {
     const result = await site.cli('reprovision', '--all', '--yes');
     expect(result, attempt).toMatchObject({ code: 1, out: expect.stringContaining('SERVICE_NOT_STOPPED') });
     expect(await site.record(name), attempt).toMatchObject({ health: 'FAILING' });
   }
-  await site.run('reprovision', '--all', '--yes', '--force');
+
+  await machine.stop();
+  await site.restore(archive, [machine]);
+  await machine.start();
+  await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'FAILING' });
+  // The restored store does not know the node's boot.
+  await site.run('reprovision', name, '--force', '--address', '127.0.0.1:0');
+  await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL' });
+  await site.run('reprovision', '--all', '--yes');
   await site.restartProvisioner();
   expect(await site.record(name)).toMatchObject({ health: 'WELL', findings: [] });
 });

@@ -76,6 +76,7 @@ export class FleetHarness {
       bindingOf: () => undefined,
       confirmations: this.confirmations,
       recordOf: records.get,
+      updateRecord: (identity, change) => records.update(identity, change),
       findLoggedRun: async () => undefined,
       isOwnRun: () => false,
       owns,

@@ -6,6 +6,7 @@ import { causes, findCause } from '../../../../shared/model/causes.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { isOpenToReport } from '../../history/records/apply-run-event.js';
+import type { NodeRecords } from '../../history/records/node-records.js';
 import type { Binding } from '../../model/binding.js';
 import type { EventSink } from '../../model/event.js';
 import type { HostEvent, ProvisionedEvent } from '../../model/node-event.js';
@@ -23,6 +24,7 @@ import type { Verdict } from '../fleet.js';
 export interface ReportsOptions {
   readonly confirmations: Pick<Confirmations, 'handleReport' | 'cancel'>;
   readonly recordOf: RecordOf;
+  readonly updateRecord: NodeRecords['update'];
   /** Returns undefined also if the machine has yet to prove its TPM or present a JWT. */
   readonly bindingOf: (identity: Identity) => Binding | undefined;
   /** Looks up a run in the event log. Resolves to undefined if the log lacks it or cannot be read. */
@@ -137,7 +139,7 @@ export class Reports {
     { node, runId, configurationDigest, serviceProblems }: Report,
     logged: RecordedRun | undefined,
   ): void {
-    const { confirmations, recordOf, isOwnRun, owns, events, clock, log } = this.#options;
+    const { confirmations, recordOf, updateRecord, isOwnRun, owns, events, clock, log } = this.#options;
     const { identity, address } = node;
     if (this.#isClosed || !owns(identity)) return;
     const record = recordOf(identity);
@@ -167,6 +169,11 @@ export class Reports {
       (run?.outcome !== undefined || !this.#isEnrolled(node))
     ) {
       this.#rejected.set(identity, runId);
+      // A restored store does not know the node's last run, but must not call the node well.
+      if (serviceProblems !== undefined && record?.confirmed !== undefined)
+        updateRecord(identity, ({ confirmed }) => ({
+          confirmed: confirmed && { ...confirmed, serviceProblems },
+        }));
       log.warn(
         { event: 'report_rejected', identity, run_id: runId, address },
         'a node reports a configuration that this site has no record of sending; it is not confirmed. Check the machine, and reprovision it if it is yours',

@@ -71,6 +71,7 @@ export function createIntake(
   const reports = new Reports({
     confirmations,
     recordOf: records.get,
+    updateRecord: (identity, change) => records.update(identity, change),
     bindingOf: (identity) => {
       const binding = nodeKeys.bindings.get(identity);
       return needsProof(binding, identity, nodeKeys) ? undefined : binding;
