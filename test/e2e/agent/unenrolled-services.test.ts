@@ -82,10 +82,10 @@ test('only a forced reprovisioning ends the finding about a dropped service, and
   const archive = join(temporaryDirectory(), 'site.tar.gz');
   await site.run('backup', archive, '--site', site.directory);
   site.reply(name, { files: [{ path: 'motd', content: 'hello' }], managed_agent: { services: {} } });
-  for (const attempt of ['first', 'repeated']) {
+  for (const reason of ['SERVICE_NOT_STOPPED', 'SERVICE_UNREPAIRED']) {
     const result = await site.cli('reprovision', '--all', '--yes');
-    expect(result, attempt).toMatchObject({ code: 1, out: expect.stringContaining('SERVICE_NOT_STOPPED') });
-    expect(await site.record(name), attempt).toMatchObject({ health: 'FAILING' });
+    expect(result).toMatchObject({ code: 1, out: expect.stringContaining(reason) });
+    expect(await site.record(name), reason).toMatchObject({ health: 'FAILING' });
   }
 
   await machine.stop();

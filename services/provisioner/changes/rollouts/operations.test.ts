@@ -26,11 +26,11 @@ describe.each(['UPDATE', 'REPROVISION'] as const)('%s of a node that checks in',
     expect(await run(site)).toMatchObject({ results: { a: `FAILED ${reason}` }, untouched: 'b' });
   });
 
-  test('counts the problem of an earlier run only in a provisioning', async () => {
+  test('fails with another reason if an earlier run has left a problem', async () => {
     const site = enrolledSite();
     const earlier = newRunId();
     site.installations.a = () => ({ unstoppedServices: problemOf(earlier, 'NOT_RESTORED') });
-    expect((await run(site)).results.a).toBe(operation === 'UPDATE' ? 'SUCCEEDED' : 'FAILED ROLLBACK_FAILED');
+    expect((await run(site)).results.a).toBe('FAILED SERVICE_UNREPAIRED');
   });
 
   test('does not succeed while the details of its installation are unknown', async () => {

@@ -1,6 +1,5 @@
 // Defines each rolling operation: the nodes that it skips, and when a node is finished.
 
-import type { ServiceProblem } from '../../../../shared/model/installation.js';
 import { lastFinishedRun, type NodeRecord, type NodeState } from '../../model/node-record.js';
 import { awaitsServiceProblems, hasServiceFinding, serviceProblemsOf } from '../../model/service-problems.js';
 import type { Claim, NodeResult, Rollout } from './rollout.js';
@@ -20,13 +19,12 @@ interface Operation {
   resultOf(claim: Claim, record: NodeRecord): NodeResult | undefined;
 }
 
-const problemReasons: Readonly<Record<ServiceProblem, string>> = {
-  NOT_RESTORED: 'ROLLBACK_FAILED',
-  NOT_STOPPED: 'SERVICE_NOT_STOPPED',
-  UNVERIFIED: 'SERVICE_UNVERIFIED',
-};
-
 const succeeded: NodeResult = { result: 'SUCCEEDED', reason: '', message: '' };
+
+const unrepaired: NodeResult = failed(
+  'SERVICE_UNREPAIRED',
+  'the node has this configuration, but an earlier run has left a service that needs attention',
+);
 
 export const frozenResult: NodeResult = skipped(
   'FROZEN',
@@ -75,18 +73,14 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
       const { update, installation } = record;
       if (update === undefined || update.runId !== (claim.receipt || ownUpdate(claim, record)))
         return undefined;
-      if (update.state === 'UNCHANGED' && hasServiceFinding(record))
-        return failed(
-          'SERVICE_UNREPAIRED',
-          'the node already has this configuration, but a service still needs attention',
-        );
+      if (update.state === 'UNCHANGED' && hasServiceFinding(record)) return unrepaired;
       if (update.state === 'UNCHANGED' && installation?.modifiedCount)
         return skipped('UNCHANGED', 'the only differences are local edits; pass --force to overwrite them');
       if (update.state === 'UNCHANGED')
         return skipped('UNCHANGED', 'the node already has this configuration');
       if (update.state === 'FAILED')
         return { ...failed(update.reason, update.message), cause: update.failureCause };
-      return update.state === 'CONFIRMED' ? confirmedResult(record, update.runId, update.runId) : undefined;
+      return update.state === 'CONFIRMED' ? confirmedResult(record, update.runId) : undefined;
     },
   },
 };
@@ -129,7 +123,7 @@ function isNewlyConfirmed(before: Baseline, { state, confirmed }: NodeRecord): b
 
 /** A node succeeds with a new confirmation. It fails with its first run that leaves it unconfigured. */
 function provisioningResult({ before }: Claim, record: NodeRecord): NodeResult | undefined {
-  if (isNewlyConfirmed(before, record)) return confirmedResult(record, record.confirmed?.runId ?? '', '');
+  if (isNewlyConfirmed(before, record)) return confirmedResult(record, record.confirmed?.runId ?? '');
   const { outcome, endedAt, cause } = lastFinishedRun(record) ?? {};
   if (cause === 'AGENT_DOWNLOADING' && record.state !== 'FAILED') return undefined;
   const hasRun = endedAt !== before.lastRunAt;
@@ -141,18 +135,17 @@ function provisioningResult({ before }: Claim, record: NodeRecord): NodeResult |
   return hasFailed ? failed(record.reason, record.message) : undefined;
 }
 
-/**
- * A run that the node has confirmed still fails if a service has a problem.
- *
- * @param since the earliest run whose problems count
- */
-function confirmedResult(record: NodeRecord, runId: string, since: string): NodeResult | undefined {
+/** No run succeeds while its node has a finding about a service. The reason shows whether this run has caused it. */
+function confirmedResult(record: NodeRecord, runId: string): NodeResult | undefined {
   if (awaitsServiceProblems(record, runId)) return undefined;
-  const problems = serviceProblemsOf(record).filter((each) => each.runId >= since);
-  const [first] = problems;
-  if (first === undefined) return succeeded;
-  const messages = problems.map(({ message }) => message).join('; ');
-  return failed(problemReasons[first.problem], `the node has the new files, but ${messages}`);
+  const caused = serviceProblemsOf(record).filter((each) => each.runId === runId);
+  if (caused.length === 0) return hasServiceFinding(record) ? unrepaired : succeeded;
+  const isUnstopped = caused.some(({ problem }) => problem === 'NOT_STOPPED');
+  const messages = caused.map(({ message }) => message).join('; ');
+  return failed(
+    isUnstopped ? 'SERVICE_NOT_STOPPED' : 'SERVICE_UNVERIFIED',
+    `the node has the new files, but ${messages}`,
+  );
 }
 
 export function failed(reason: string, message: string): NodeResult {

@@ -30,7 +30,9 @@ async function breakShop(node: SceneNode, scene: Scene): Promise<void> {
   await node.setProfile(shopProfile(node, scene, unlessBroken(node), 'one'));
   await expectRetryToFail(node, scene);
   await node.setProfile(shopProfile(node, scene, unlessBroken(node), 'one', 'second'));
-  await site.run('update', node.identity);
+  const unrelated = await site.cli('update', node.identity);
+  expect(unrelated).toMatchObject({ code: 1, out: expect.stringContaining('SERVICE_UNREPAIRED') });
+  expect(readOrEmpty(node.machine.path('node/motd'))).toBe('second');
   expect((await site.cli('why', node.identity)).out).toMatch(/could not roll back the\s+service\s+shop/);
 }
 
