@@ -10,11 +10,13 @@ import { warnAbout } from './update-warnings.js';
 
 const codes = ['ROLLBACK_FAILED', 'SERVICE_NOT_STOPPED', 'SERVICE_UNVERIFIED'];
 
+export const forceWarning = '--force clears the findings about services, but repairs nothing';
+
 /** @param plans those of the nodes in the command's scope */
 export function warnAboutServices(plans: readonly NodePlan[], force: boolean, terminal: Terminal): void {
   const names = withFinding(plans.filter(({ selected }) => selected));
   const text = force
-    ? '--force clears the findings about services, but repairs nothing; first check'
+    ? `${forceWarning}; first check`
     : 'a service already needs attention; see slipway why for';
   warnAbout(text, names, terminal);
 }

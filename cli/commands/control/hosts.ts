@@ -31,6 +31,7 @@ import {
   stopLine,
 } from '../../presentation/hosts/control.js';
 import { printJson } from '../../presentation/json/print.js';
+import { forceWarning } from '../../rollout/service-findings.js';
 import {
   addRolloutOptions,
   addUpdateOptions,
@@ -38,7 +39,7 @@ import {
   type RolloutFlags,
   runRollout,
 } from '../../rollout/start.js';
-import type { Terminal } from '../../terminal.js';
+import { type Terminal, warnOnce } from '../../terminal.js';
 
 interface Options extends ConnectionOptions {
   readonly json?: true;
@@ -76,6 +77,9 @@ export function defineProvision(command: Command, terminal: Terminal, args: read
 
 export function defineReprovision(command: Command, terminal: Terminal, args: readonly string[]): void {
   command.option('--force', 'clear the findings about services that you have repaired by hand');
+  command.hook('preAction', () => {
+    if (command.opts<RolloutFlags>().force) warnOnce(terminal, forceWarning);
+  });
   defineOperation('reprovision', command, terminal, args, async (identity, options) => {
     const response = await withProvisioner(options, terminal, async (connection) => {
       await askIfFrozen(connection, identity, options, terminal);

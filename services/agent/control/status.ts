@@ -77,6 +77,8 @@ export interface AgentStatus
   readonly pendingUpdate?: PendingUpdateStatus | undefined;
   /** The problems that the last activated run, or a later one, has left. Only a running agent reports them. */
   readonly serviceProblems?: readonly UnstoppedService[] | undefined;
+  /** The problems of earlier runs that no hook has solved. The node does not learn whether an operator has cleared them. */
+  readonly earlierServiceProblems?: readonly UnstoppedService[] | undefined;
   /** When the first credential expires. RFC 3339, like `renewalDueAt`. */
   readonly credentialsExpireAt?: string;
   /** Present only if it is true. */
@@ -99,9 +101,9 @@ export function statusOf(
 ): AgentStatus {
   const mode = modes[state?.configuration?.status ?? 'WITHDRAWN'];
   const configuration = mode === 'provisioning' ? undefined : state?.configuration;
-  // The node does not learn which earlier problems an operator has acknowledged.
   const lastRunId = configuration?.updateRunId ?? configuration?.runId ?? '';
   const problems = process?.serviceProblems?.filter(({ runId }) => runId >= lastRunId);
+  const earlierProblems = process?.serviceProblems?.filter(({ runId }) => runId < lastRunId);
   return {
     running: process !== undefined,
     identity: state?.identity ?? key?.identity,
@@ -118,6 +120,7 @@ export function statusOf(
     ...(state && configuration && credentialStatus(state, key?.enrolment?.isBound === true)),
     ...process,
     serviceProblems: problems?.length ? problems : undefined,
+    earlierServiceProblems: earlierProblems?.length ? earlierProblems : undefined,
   };
 }
 
@@ -163,6 +166,10 @@ export function formatStatus(status: AgentStatus): string {
     ['Last update', status.updateRunId],
     ['Files', status.runId && String(status.files.length)],
     ...(status.serviceProblems ?? []).map(({ message }) => ['Problem', message]),
+    ...(status.earlierServiceProblems ?? []).map(({ message }) => [
+      'Problem',
+      `in an earlier run, ${message}`,
+    ]),
     ['Credentials', expiry && `${status.credentialsExpired ? 'expired at' : 'valid until'} ${expiry}`],
     ['Renewal', expiry && (renewal ? `due at ${renewal}` : 'none, because the node is not enrolled')],
     ['Last report', report && `${report.type} to ${report.discovery} at ${report.time}, ${result}`],

@@ -3,6 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatDuration } from '../../../shared/config/durations.js';
 import { StartError } from '../../../shared/process/start-error.js';
+import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import type { AgentConfig } from '../config.js';
 import { readCredentials } from '../credentials.js';
@@ -103,13 +104,22 @@ function resultOf(
     throw new StartError(`${identity} is configured, but a service needs attention: ${problems}`);
   const isAccepted = report !== undefined && report.error === undefined;
   if (mode === 'configured' && isAccepted && report.type === 'PROVISIONED')
-    return `${identity} is configured, with ${count(status.files.length, 'file')}.\n`;
+    return `${identity} is configured, with ${count(status.files.length, 'file')}.\n${describeEarlierProblems(status)}`;
   if (finalRefusals.includes(report?.reason ?? '')) throw new StartError(explainWait(status));
   if (mode !== 'provisioning') return undefined;
   if (failure !== undefined && failure.runId !== earlierFailure) throw new StartError(explainWait(status));
   if (needsApproval && isAccepted && !status.enrolled)
     return `${identity} waits for approval. As an operator, run:\n  ${approvalCommand(status)}\n`;
   return undefined;
+}
+
+/** These do not fail the wait, because only the site knows whether an operator has cleared them after a repair. */
+function describeEarlierProblems({ identity, earlierServiceProblems: problems }: AgentStatus): string {
+  if (problems === undefined) return '';
+  return `warning: an earlier run has left a service with a problem: ${printable(problems.map(({ message }) => message).join('; '))}
+To see whether it still needs attention, run as an operator:
+  slipway why ${identity}
+`;
 }
 
 function explainWait(status: AgentStatus | undefined): string {

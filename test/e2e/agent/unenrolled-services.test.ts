@@ -64,6 +64,7 @@ test.each([
   await site.run('reprovision', name);
   await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL', findings: [] });
   expect((await machine.status())?.serviceProblems).toBeUndefined();
+  expect(await machine.local('status')).not.toContain('Problem');
 });
 
 test('only a forced reprovisioning ends the finding about a dropped service, and a restore does not', {
@@ -81,7 +82,8 @@ test('only a forced reprovisioning ends the finding about a dropped service, and
 
   const archive = join(temporaryDirectory(), 'site.tar.gz');
   await site.run('backup', archive, '--site', site.directory);
-  site.reply(name, { files: [{ path: 'motd', content: 'hello' }], managed_agent: { services: {} } });
+  const withoutShop = { files: [{ path: 'motd', content: 'hello' }], managed_agent: { services: {} } };
+  site.reply(name, withoutShop);
   for (const reason of ['SERVICE_NOT_STOPPED', 'SERVICE_UNREPAIRED']) {
     const result = await site.cli('reprovision', '--all', '--yes');
     expect(result).toMatchObject({ code: 1, out: expect.stringContaining(reason) });
@@ -90,11 +92,16 @@ test('only a forced reprovisioning ends the finding about a dropped service, and
 
   await machine.stop();
   await site.restore(archive, [machine]);
+  // The restored reply would bring the service back, and its hook would end the finding.
+  site.reply(name, withoutShop);
   await machine.start();
   await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'FAILING' });
   // The restored store does not know the node's boot.
-  await site.run('reprovision', name, '--force', '--address', '127.0.0.1:0');
+  const forced = await site.cli('reprovision', name, '--force', '--address', '127.0.0.1:0');
+  expect(forced).toMatchObject({ code: 0, err: expect.stringContaining('repairs nothing') });
   await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL' });
+  expect(await machine.local('wait')).toMatch(/is configured.*warning: an earlier run.*shop/s);
+  expect(await machine.local('status')).toMatch(/Problem: +in an earlier run, .*shop/);
   await site.run('reprovision', '--all', '--yes');
   await site.restartProvisioner();
   expect(await site.record(name)).toMatchObject({ health: 'WELL', findings: [] });
