@@ -25,14 +25,17 @@ export function warnAboutServices(plans: readonly NodePlan[], force: boolean, te
  * A node that is left out gets no result, so a retry or an undo would otherwise succeed without having repaired anything.
  *
  * @param plans those of the nodes in the command's scope
+ * @param updated the names of the nodes that the command updates
  * @throws CommandError if such a node has a finding about a service
  */
 export function checkLeftOutNodes(
   plans: readonly NodePlan[],
+  updated: readonly string[],
   { dryRun, detach }: RolloutFlags,
   terminal: Terminal,
 ): void {
-  const names = withFinding(plans.filter(({ selected }) => !selected));
+  const updatedNames = new Set(updated);
+  const names = withFinding(plans).filter((name) => !updatedNames.has(name));
   if (names.length === 0) return;
   const problem = `no update is sent to ${printable(examples(names, names.length))}, where a service still needs attention`;
   const advice = `To see the next step, run: slipway why ${printable(names[0] ?? '')}`;

@@ -134,7 +134,7 @@ export function addUpdateOptions(command: Command): Command {
   return command
     .option(
       '--force',
-      'send the configuration and new credentials even if nothing has changed, which restores edited files',
+      'send the configuration and new credentials even if nothing has changed, which restores edited files and clears the findings about services',
     )
     .option(
       '--allow-removal',
@@ -236,7 +236,8 @@ async function selectAndRoll(
   if (name === 'update' && selection.selected.length > 0)
     await warnAboutFilteredChanges(provisioner, terminal);
   await roll(invocation, selection, provisioner, terminal);
-  checkLeftOutNodes(selection.plans, flags, terminal);
+  const updated = selection.selected.map((node) => node.identity);
+  checkLeftOutNodes(selection.plans, updated, flags, terminal);
 }
 
 function isUpdateById({ name, identity, flags }: Omit<Invocation, 'args'>): boolean {

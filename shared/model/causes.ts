@@ -548,7 +548,7 @@ export const causes = {
     keepsFiles: true,
   },
   SERVICE_UNREPAIRED: {
-    meaning: 'the node has the configuration, but still has an earlier finding about a service',
+    meaning: 'the node still has an earlier finding about a service',
     remedy: 'Follow the advice of "slipway why NAME"',
     rollout: 'EXEMPT',
   },

@@ -46,3 +46,8 @@ export function newBootId(): BootId {
 export function newRunId(): RunId {
   return v7() as RunId;
 }
+
+/** Returns the time in a run ID, in milliseconds since the epoch. */
+export function startOfRun(runId: RunId): number {
+  return Number.parseInt(runId.replaceAll('-', '').slice(0, 12), 16);
+}

@@ -103,7 +103,7 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
     if (flags.json) terminal.out(jsonDocument({ ...outcome.document, ...summaryOf(review) }));
   }
   if (outcome.error !== undefined) throw outcome.error;
-  checkLeftOutNodes(plansWithFindings(review), flags, terminal);
+  checkLeftOutNodes(plansWithFindings(review), review.selected, flags, terminal);
   if (matchesNone) throw new SilentExitError(exitCodes.notFound);
 }
 

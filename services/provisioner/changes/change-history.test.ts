@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { v7 } from 'uuid';
 import { expect, test } from 'vitest';
 import { readChanges } from './change-history.js';
 import { ContentResults, type ContentResultsOptions } from './content-results.js';
@@ -58,6 +59,24 @@ test.each(['SERVICE_NOT_STOPPED', 'SERVICE_UNVERIFIED'])(
     expect(await resultWith(rollouts, [], [{ ...node, forcedBy: 'r2' }])).toBe('SUCCEEDED');
   },
 );
+
+test.each([
+  ['during', 5, 'FAILED'],
+  ['after', 20, 'SUCCEEDED'],
+])('with a finding from a forced run %s its rollout (at %i), a change has %s', async (_, msecs, expected) => {
+  const results = [{ identity: 'web1', result: 'FAILED' as const, reason: 'SERVICE_NOT_STOPPED' }];
+  const rollouts = [rollout(3, 'db1', 'SUCCEEDED'), { ...failure, results }].map((each) => ({
+    ...each,
+    endedAt: 10,
+  }));
+  const runId = v7({ msecs });
+  const node = {
+    identity: 'web1',
+    forcedBy: runId,
+    installation: { unstoppedServices: [{ name: 'db', runId }] },
+  };
+  expect(await resultWith(rollouts, [], [node])).toBe(expected);
+});
 
 test('a failure that a node reports after its rollout has ended fails the change', async () => {
   const own = rollout(2, 'web1', 'SUCCEEDED');

@@ -4,6 +4,7 @@
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import { findCause } from '../../../shared/model/causes.js';
+import { startOfRun } from '../../../shared/model/identity.js';
 import { type ContentFailure, contentFailureOf, isLastingFailure } from '../model/content-failure.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
 import type { NodeRecord } from '../model/node-record.js';
@@ -93,7 +94,11 @@ export class ContentResults implements EventSink {
     const failures = await this.#failuresIn(rollouts);
     const withFiles = failures.filter(({ keepsFiles }) => keepsFiles).map(({ identity }) => identity);
     const records = withFiles.length === 0 ? [] : await this.#options.records(withFiles);
-    const unrepaired = new Set<string>(records.filter(hasServiceFinding).map(({ identity }) => identity));
+    const endedAt = Math.max(...rollouts.map((rollout) => rollout.endedAt ?? Number.POSITIVE_INFINITY));
+    // A finding that has appeared after a later forced run belongs to other content.
+    const wasCleared = ({ forcedBy }: NodeRecord) => forcedBy !== undefined && startOfRun(forcedBy) > endedAt;
+    const open = records.filter((record) => hasServiceFinding(record) && !wasCleared(record));
+    const unrepaired = new Set<string>(open.map(({ identity }) => identity));
     return failures
       .filter(({ identity, keepsFiles }) => !keepsFiles || unrepaired.has(identity))
       .map(({ identity }) => identity);

@@ -23,6 +23,7 @@ export function serviceProblemsOf({ installation, confirmed, forcedBy }: NodeRec
 }
 
 export function hasServiceFinding(record: NodeRecord): boolean {
+  if (record.state !== 'CONFIRMED' && record.reason === 'ROLLBACK_FAILED') return true;
   return record.rollbackFailedAt !== undefined || serviceProblemsOf(record).length > 0;
 }
 

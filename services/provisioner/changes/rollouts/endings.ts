@@ -2,6 +2,7 @@
 
 import { findCause } from '../../../../shared/model/causes.js';
 import type { NodeRecord } from '../../model/node-record.js';
+import { hasServiceFinding } from '../../model/service-problems.js';
 import type { Refusal } from './context.js';
 import { canBeAbsent, failed, operations, skipped } from './operations.js';
 import { type NodeResult, profilesChanged, type Rollout } from './rollout.js';
@@ -57,4 +58,21 @@ export function endingOf(result: NodeResult): Ending {
     default:
       return { kind: 'RESULT', result };
   }
+}
+
+/** Fails a node that an earlier run has left with a finding about a service. The rollout continues with the others. */
+export function withServiceFinding(
+  ending: Ending,
+  operation: Rollout['operation'],
+  record: NodeRecord | undefined,
+): Ending {
+  if (!operations[operation].needsRuns) return ending;
+  if (ending.kind !== 'RESULT' || record === undefined || !hasServiceFinding(record)) return ending;
+  const { result, message } = ending.result;
+  // A provisioning skips only configured nodes, to which it does not apply.
+  const isSkipped = result === 'SKIPPED' && operation !== 'PROVISION';
+  if (result !== 'SUCCEEDED' && !isSkipped) return ending;
+  const outcome = isSkipped ? message : 'the node has this configuration';
+  const text = `an earlier run has left a service that needs attention; ${outcome}`;
+  return { kind: 'RESULT', result: failed('SERVICE_UNREPAIRED', text), isExemptFromLimit: true };
 }

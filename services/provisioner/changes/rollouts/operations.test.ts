@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { newRunId } from '../../../../shared/model/identity.js';
 import type { ServiceProblem } from '../../../../shared/model/installation.js';
-import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
+import { RolloutSite, refusal } from '../../../../test/support/harnesses/rollout-harness.js';
 
 const problemOf = (runId: string, problem?: ServiceProblem) => [
   { name: 'shop', runId, message: 'its hook failed', problem },
@@ -30,7 +30,7 @@ describe.each(['UPDATE', 'REPROVISION'] as const)('%s of a node that checks in',
     const site = enrolledSite();
     const earlier = newRunId();
     site.installations.a = () => ({ unstoppedServices: problemOf(earlier, 'NOT_RESTORED') });
-    expect((await run(site)).results.a).toBe('FAILED SERVICE_UNREPAIRED');
+    expect((await run(site)).results).toEqual({ a: 'FAILED SERVICE_UNREPAIRED', b: 'SUCCEEDED' });
   });
 
   test('does not succeed while the details of its installation are unknown', async () => {
@@ -61,4 +61,19 @@ test('UPDATE fails for an unchanged node with a problem, and continues with the 
   site.ends.a = { state: 'UNCHANGED' };
   const { results } = await site.end(await site.member().start('UPDATE', { batchSize: 1 }));
   expect(results).toEqual({ a: 'FAILED SERVICE_UNREPAIRED', b: 'SUCCEEDED' });
+});
+
+test.each([
+  ['UPDATE', 'NOT_ENROLLED'],
+  ['UPDATE', 'PROVISIONING'],
+  ['REPROVISION', 'PROVISIONING'],
+] as const)('%s fails a node with a finding instead of skipping it as %s', async (operation, reason) => {
+  const site = new RolloutSite('abcd');
+  const runId = newRunId();
+  site.change('a', { confirmed: { at: 0, runId, serviceProblems: problemOf(runId, 'NOT_STOPPED') } });
+  site.change('b', { state: 'FAILED', reason: 'ROLLBACK_FAILED' });
+  for (const name of 'abc') site.answers[name] = () => refusal(reason);
+  const { results } = await site.end(await site.member().start(operation, { batchSize: 1 }));
+  const unrepaired = 'FAILED SERVICE_UNREPAIRED';
+  expect(results).toEqual({ a: unrepaired, b: unrepaired, c: `SKIPPED ${reason}`, d: 'SUCCEEDED' });
 });

@@ -1,7 +1,7 @@
 // Defines each rolling operation: the nodes that it skips, and when a node is finished.
 
 import { lastFinishedRun, type NodeRecord, type NodeState } from '../../model/node-record.js';
-import { awaitsServiceProblems, hasServiceFinding, serviceProblemsOf } from '../../model/service-problems.js';
+import { awaitsServiceProblems, serviceProblemsOf } from '../../model/service-problems.js';
 import type { Claim, NodeResult, Rollout } from './rollout.js';
 
 type Baseline = Claim['before'];
@@ -20,11 +20,6 @@ interface Operation {
 }
 
 const succeeded: NodeResult = { result: 'SUCCEEDED', reason: '', message: '' };
-
-const unrepaired: NodeResult = failed(
-  'SERVICE_UNREPAIRED',
-  'the node has this configuration, but an earlier run has left a service that needs attention',
-);
 
 export const frozenResult: NodeResult = skipped(
   'FROZEN',
@@ -73,7 +68,6 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
       const { update, installation } = record;
       if (update === undefined || update.runId !== (claim.receipt || ownUpdate(claim, record)))
         return undefined;
-      if (update.state === 'UNCHANGED' && hasServiceFinding(record)) return unrepaired;
       if (update.state === 'UNCHANGED' && installation?.modifiedCount)
         return skipped('UNCHANGED', 'the only differences are local edits; pass --force to overwrite them');
       if (update.state === 'UNCHANGED')
@@ -135,11 +129,11 @@ function provisioningResult({ before }: Claim, record: NodeRecord): NodeResult |
   return hasFailed ? failed(record.reason, record.message) : undefined;
 }
 
-/** No run succeeds while its node has a finding about a service. The reason shows whether this run has caused it. */
+/** A run fails if it leaves a service with a problem. `withServiceFinding` handles the problems of earlier runs. */
 function confirmedResult(record: NodeRecord, runId: string): NodeResult | undefined {
   if (awaitsServiceProblems(record, runId)) return undefined;
   const caused = serviceProblemsOf(record).filter((each) => each.runId === runId);
-  if (caused.length === 0) return hasServiceFinding(record) ? unrepaired : succeeded;
+  if (caused.length === 0) return succeeded;
   const isUnstopped = caused.some(({ problem }) => problem === 'NOT_STOPPED');
   const messages = caused.map(({ message }) => message).join('; ');
   return failed(

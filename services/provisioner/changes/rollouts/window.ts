@@ -5,7 +5,7 @@ import { messageOf } from '../../../../shared/errors.js';
 import { downloadSilenceMs, isProving } from '../../model/agent-upgrade.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import type { Refusal, RolloutContext } from './context.js';
-import { classifyRefusal, type Ending, endingOf } from './endings.js';
+import { classifyRefusal, type Ending, endingOf, withServiceFinding } from './endings.js';
 import { baselineOf, downloadReportedAt, failed, frozenResult, operations, skipped } from './operations.js';
 import { checkProfiles } from './planned.js';
 import { type Claim, holdsClaim, type NodeResult, profilesChanged, type Rollout } from './rollout.js';
@@ -188,7 +188,7 @@ export class Window {
       // The wait for an update's result starts when it is sent, so that a delay at the site is not the node's failure.
       if (receipt && record?.update?.state === 'PENDING')
         task.deadline = Math.max(task.deadline, Math.min(now, task.ownerDeadline) + waitMs + recordLagMs);
-      if (result) this.#end(task, this.#endingOf(result));
+      if (result) this.#conclude(task, this.#endingOf(result), record);
       else if (claim && task.state === 'UNANSWERED' && receipt !== undefined)
         await this.#accept(task, claim, receipt);
       else if (now >= task.deadline && task.provingVersion === undefined) this.#expire(task);
@@ -270,7 +270,7 @@ export class Window {
     const { identity, fingerprint, state } = task;
     const checked = context.revision();
     const content = await checkProfiles(context, rollout, fingerprint, record);
-    if (content === 'FROZEN') return this.#end(task, { kind: 'RESULT', result: frozenResult });
+    if (content === 'FROZEN') return this.#conclude(task, { kind: 'RESULT', result: frozenResult }, record);
     if (content === 'UNCERTAIN') return this.#end(task, uncertain);
     if (content === 'EDITED') return this.#end(task, { kind: 'UNTOUCHED', stop: profilesChanged });
     const revision = content === 'UNCHECKED' ? rollout.revision : checked;
@@ -295,7 +295,7 @@ export class Window {
     if (meaning === 'UNANSWERED') task.state = 'UNANSWERED';
     if (typeof meaning === 'string') return;
     // A refusal can be the effect of an earlier request, so the record then decides. An update's refusals never are.
-    if (task.state === 'UNSENT' || operation === 'UPDATE') this.#end(task, meaning);
+    if (task.state === 'UNSENT' || operation === 'UPDATE') this.#conclude(task, meaning, record);
   }
 
   async #accept(task: Task, claim: Claim, receipt: string): Promise<void> {
@@ -340,6 +340,11 @@ export class Window {
     else if (operation === 'SHUTDOWN')
       this.#end(task, { kind: 'RESULT', result: { result: 'UNFINISHED', ...refusal } });
     else fail('TIMEOUT', `${late}: ${refusal.message}`);
+  }
+
+  /** Ends the task of a node that has been claimed, and that may have succeeded or been skipped. */
+  #conclude(task: Task, ending: Ending, record: NodeRecord | undefined): void {
+    this.#end(task, withServiceFinding(ending, this.#rollout.operation, record));
   }
 
   #end(task: Task, ending: Ending): void {

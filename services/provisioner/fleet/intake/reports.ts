@@ -18,6 +18,7 @@ import {
   type RecordedRun,
   type RecordOf,
 } from '../../model/node-record.js';
+import { hasServiceFinding } from '../../model/service-problems.js';
 import type { Confirmations } from '../../run/confirmations.js';
 import type { Verdict } from '../fleet.js';
 
@@ -169,8 +170,8 @@ export class Reports {
       (run?.outcome !== undefined || !this.#isEnrolled(node))
     ) {
       this.#rejected.set(identity, runId);
-      // A restored store does not know the node's last run, but must not call the node well.
-      if (serviceProblems !== undefined && record?.confirmed !== undefined)
+      // A restored store does not know the node's last run, but must not call the node well. A rejected report ends no finding.
+      if (serviceProblems !== undefined && record?.confirmed !== undefined && !hasServiceFinding(record))
         updateRecord(identity, ({ confirmed }) => ({
           confirmed: confirmed && { ...confirmed, serviceProblems },
         }));
