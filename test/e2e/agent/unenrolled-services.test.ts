@@ -18,14 +18,19 @@ async function prepareSite(): Promise<KeySite> {
   return site;
 }
 
-/** The hook of the service `shop` hangs while the machine has the file `hang`. */
-async function prepare(site: KeySite, isProbed: boolean): Promise<Machine> {
+async function prepareMachine(site: KeySite, isProbed: boolean, options = {}): Promise<Machine> {
   const { closed } = await freePorts(['closed']);
   const unheard = { ...routes.dialled, discovery: `127.0.0.1:${closed}`, ca: site.path('certs/ca.pem') };
-  const machine = await Machine.prepare(site, name, isProbed ? unheard : {});
+  const machine = await Machine.prepare(site, name, { ...(isProbed && unheard), ...options });
+  site.configure('discovery', isProbed ? { targets: [machine.address] } : {});
+  return machine;
+}
+
+/** The hook of the service `shop` hangs while the machine has the file `hang`. */
+async function prepare(site: KeySite, isProbed: boolean): Promise<Machine> {
+  const machine = await prepareMachine(site, isProbed);
   const activate = `test -e ${site.path('hang')} || exit 0; echo $$ >${site.path('hook.pid')}; exec sleep 300`;
   site.configure(machine.disk, { services: { shop: { paths: [machine.path('node/shop')], activate } } });
-  site.configure('discovery', isProbed ? { targets: [machine.address] } : {});
   site.reply(name, { files: [{ path: 'shop/conf', content: 'one' }] });
   return machine;
 }
@@ -67,42 +72,80 @@ test.each([
   expect(await machine.local('status')).not.toContain('Problem');
 });
 
-test('only a forced reprovisioning ends the finding about a dropped service, and a restore does not', {
-  timeout: 300_000,
+test.each([
+  ['reports', false],
+  ['is probed', true],
+])(
+  'a node that %s has its finding again after a restore, until --force ends it',
+  {
+    timeout: 300_000,
+  },
+  async (_, isProbed) => {
+    const site = await prepareSite();
+    const machine = await prepareMachine(site, isProbed, { managed: true });
+    const shop = { paths: [site.path('shop')], activate: 'true', deactivate: 'exit 1' };
+    const files = [{ path: site.path('shop/conf'), content: 'one' }];
+    site.reply(name, { files, managed_agent: { services: { shop } } });
+    await site.startDiscovery();
+    await site.startProvisioner();
+    await machine.start();
+    await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL' });
+
+    const archive = join(temporaryDirectory(), 'site.tar.gz');
+    await site.run('backup', archive, '--site', site.directory);
+    const withoutShop = { files: [{ path: 'motd', content: 'hello' }], managed_agent: { services: {} } };
+    site.reply(name, withoutShop);
+    for (const reason of ['SERVICE_NOT_STOPPED', 'SERVICE_UNREPAIRED']) {
+      const result = await site.cli('reprovision', '--all', '--yes');
+      expect(result).toMatchObject({ code: 1, out: expect.stringContaining(reason) });
+      expect(await site.record(name), reason).toMatchObject({ health: 'FAILING' });
+    }
+
+    await machine.stop();
+    const advice = await site.restore(archive, [machine]);
+    expect(advice.includes('static targets slipway reprovision NAME')).toBe(isProbed);
+    // The restored reply would bring the service back, and its hook would end the finding.
+    site.reply(name, withoutShop);
+    await machine.start();
+    if (isProbed) await site.run('reprovision', name);
+    await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'FAILING' });
+    // The restored store does not know the node's boot.
+    const address = isProbed ? machine.address : '127.0.0.1:0';
+    const forced = await site.cli('reprovision', name, '--force', '--address', address);
+    expect(forced).toMatchObject({ code: 0, err: expect.stringContaining('repairs nothing') });
+    await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL' });
+    // The wait needs an answer to a report, which a probed node never gets.
+    if (!isProbed)
+      expect(await machine.local('wait')).toMatch(/is configured.*warning: an earlier run.*shop/s);
+    expect(await machine.local('status')).toMatch(/Problem: +in an earlier run, .*shop/);
+    await site.run('reprovision', '--all', '--yes');
+    await site.restartProvisioner();
+    expect(await site.record(name)).toMatchObject({ health: 'WELL', findings: [] });
+  },
+);
+
+test('apply fails for a changed node with a finding, although it cannot update it', {
+  timeout: 120_000,
 }, async () => {
-  const site = await prepareSite();
+  const site = await KeySite.prepare({ node_keys: 'off', empty_store: 'open' }, ['--publish']);
+  onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
   const machine = await Machine.prepare(site, name, { managed: true });
-  const shop = { paths: [site.path('shop')], activate: 'true', deactivate: 'exit 1' };
-  const files = [{ path: site.path('shop/conf'), content: 'one' }];
-  site.reply(name, { files, managed_agent: { services: { shop } } });
+  const apply = (content: string, services = {}) => {
+    const files = [{ path: 'shop' in services ? site.path('shop/conf') : 'motd', content }];
+    const profiles = [{ name: 'shop', match: { identity: name }, services, files }];
+    writeFileSync(site.path('profiles.yaml'), JSON.stringify({ profiles }));
+    return site.cli('apply', site.path('profiles.yaml'), '--yes');
+  };
   await site.startDiscovery();
   await site.startProvisioner();
+  const shop = { paths: [site.path('shop')], activate: 'true', deactivate: 'exit 1' };
+  expect(await apply('one', { shop })).toMatchObject({ code: 0 });
   await machine.start();
   await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL' });
-
-  const archive = join(temporaryDirectory(), 'site.tar.gz');
-  await site.run('backup', archive, '--site', site.directory);
-  const withoutShop = { files: [{ path: 'motd', content: 'hello' }], managed_agent: { services: {} } };
-  site.reply(name, withoutShop);
-  for (const reason of ['SERVICE_NOT_STOPPED', 'SERVICE_UNREPAIRED']) {
-    const result = await site.cli('reprovision', '--all', '--yes');
-    expect(result).toMatchObject({ code: 1, out: expect.stringContaining(reason) });
-    expect(await site.record(name), reason).toMatchObject({ health: 'FAILING' });
-  }
-
-  await machine.stop();
-  await site.restore(archive, [machine]);
-  // The restored reply would bring the service back, and its hook would end the finding.
-  site.reply(name, withoutShop);
-  await machine.start();
-  await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'FAILING' });
-  // The restored store does not know the node's boot.
-  const forced = await site.cli('reprovision', name, '--force', '--address', '127.0.0.1:0');
-  expect(forced).toMatchObject({ code: 0, err: expect.stringContaining('repairs nothing') });
-  await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL' });
-  expect(await machine.local('wait')).toMatch(/is configured.*warning: an earlier run.*shop/s);
-  expect(await machine.local('status')).toMatch(/Problem: +in an earlier run, .*shop/);
-  await site.run('reprovision', '--all', '--yes');
-  await site.restartProvisioner();
-  expect(await site.record(name)).toMatchObject({ health: 'WELL', findings: [] });
+  expect(await apply('two')).toMatchObject({ code: 0 });
+  expect(await site.cli('reprovision', '--all', '--yes')).toMatchObject({ code: 1 });
+  expect(await apply('three')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(`no update is sent to ${name}`),
+  });
 });
