@@ -85,7 +85,11 @@ export async function selectUpdates(
   terminal.err(leftOutText(leftOut));
   warnAboutNodes(selected, matching, plans, terminal);
   const scopePlans = matching.flatMap(({ identity }) => plans.get(identity) ?? []);
-  warnAboutServices(scopePlans, force, terminal);
+  warnAboutServices(
+    selected.flatMap(({ identity }) => plans.get(identity) ?? []),
+    force,
+    terminal,
+  );
   warnAboutFailuresElsewhere(await failedElsewhere(api, plan, isPartial), terminal);
   return {
     selected,

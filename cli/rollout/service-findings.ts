@@ -12,9 +12,9 @@ const codes = ['ROLLBACK_FAILED', 'SERVICE_NOT_STOPPED', 'SERVICE_UNVERIFIED'];
 
 export const forceWarning = '--force clears the findings about services, but repairs nothing';
 
-/** @param plans those of the nodes in the command's scope */
+/** @param plans those of the nodes that the command updates */
 export function warnAboutServices(plans: readonly NodePlan[], force: boolean, terminal: Terminal): void {
-  const names = withFinding(plans.filter(({ selected }) => selected));
+  const names = withFinding(plans);
   const text = force
     ? `${forceWarning}; first check`
     : 'a service already needs attention; see slipway why for';

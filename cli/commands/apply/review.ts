@@ -105,7 +105,11 @@ export async function warnAboutReview(
     }));
   const updated = inScope.filter(({ identity }) => selected.has(identity));
   warnAboutNodes(updated, inScope, new Map(nodes.map((node) => [node.identity, node])), terminal);
-  warnAboutServices(plansWithFindings(review), flags.force === true, terminal);
+  warnAboutServices(
+    plansWithFindings(review).filter(({ identity }) => selected.has(identity)),
+    flags.force === true,
+    terminal,
+  );
   const failed = namesOf(nodes.filter((node) => node.repeatsFailure && !selected.has(node.identity)));
   warnAbout('the same content has already failed on', failed, terminal);
   if (selected.size === 0) return;

@@ -126,7 +126,7 @@ async function prepareDecryption(
 const storedSecretsStep =
   '  stored secrets              repeat each slipway secret set and delete, or updates deliver the old values\n';
 
-const staticTargetsStep = `  static targets              slipway reprovision NAME; one that cannot report is shown as in the backup, even if a service has failed
+const staticTargetsStep = `  static targets              slipway reprovision NAME for each that has changed; until then it can look well after a failure
 `;
 
 function nextSteps(

@@ -95,7 +95,7 @@ export class ContentResults implements EventSink {
     const withFiles = failures.filter(({ keepsFiles }) => keepsFiles).map(({ identity }) => identity);
     const records = withFiles.length === 0 ? [] : await this.#options.records(withFiles);
     const endedAt = Math.max(...rollouts.map((rollout) => rollout.endedAt ?? Number.POSITIVE_INFINITY));
-    // A finding that has appeared after a later forced run belongs to other content.
+    // A later forced run has cleared the rollouts' finding. A new one counts against the run that caused it.
     const wasCleared = ({ forcedBy }: NodeRecord) => forcedBy !== undefined && startOfRun(forcedBy) > endedAt;
     const open = records.filter((record) => hasServiceFinding(record) && !wasCleared(record));
     const unrepaired = new Set<string>(open.map(({ identity }) => identity));

@@ -8,7 +8,7 @@ import {
   type UnstoppedService,
 } from '../../../shared/model/installation.js';
 import type { NodeRecord } from '../model/node-record.js';
-import { serviceProblemsOf } from '../model/service-problems.js';
+import { rollbackFailedSince, serviceProblemsOf } from '../model/service-problems.js';
 import type { Detected, Subject } from './subject.js';
 
 /** The step after a repair by hand. */
@@ -26,7 +26,7 @@ const repairByHand = [
 
 /** The events show a failed rollback at once and for any agent. The node's own list names the services, and outlasts other updates. */
 export function rollbackFailed({ record }: Subject): Detected {
-  const { state, update, renewal, rollbackFailedAt } = record;
+  const { state, update, renewal } = record;
   const reason = 'ROLLBACK_FAILED';
   if (state !== 'CONFIRMED') {
     if (state === 'SHUT_DOWN' || record.reason !== reason) return undefined;
@@ -35,9 +35,7 @@ export function rollbackFailed({ record }: Subject): Detected {
     return { cause, details: record.message, reason, origin: record.revision, advice };
   }
   const attempt = [update, renewal].find((each) => each?.reason === reason);
-  // Releases before 0.4.0 recorded only the attempt.
-  const since =
-    rollbackFailedAt ?? (attempt && attempt.runId > (record.updatedBy ?? '') ? attempt.since : undefined);
+  const since = rollbackFailedSince(record);
   const services = servicesWith('NOT_RESTORED', record);
   if (since === undefined && services.length === 0) return undefined;
   const earlier = services.filter(({ runId }) => runId !== attempt?.runId);

@@ -22,9 +22,21 @@ export function serviceProblemsOf({ installation, confirmed, forcedBy }: NodeRec
   );
 }
 
+/** Returns when a rollback failed, unless the node has activated something since. */
+export function rollbackFailedSince({
+  rollbackFailedAt,
+  update,
+  renewal,
+  updatedBy,
+}: NodeRecord): number | undefined {
+  // Releases before 0.4.0 recorded only the attempt.
+  const attempt = [update, renewal].find((each) => each?.reason === 'ROLLBACK_FAILED');
+  return rollbackFailedAt ?? (attempt && attempt.runId > (updatedBy ?? '') ? attempt.since : undefined);
+}
+
 export function hasServiceFinding(record: NodeRecord): boolean {
   if (record.state !== 'CONFIRMED' && record.reason === 'ROLLBACK_FAILED') return true;
-  return record.rollbackFailedAt !== undefined || serviceProblemsOf(record).length > 0;
+  return rollbackFailedSince(record) !== undefined || serviceProblemsOf(record).length > 0;
 }
 
 /** Returns true if the node has confirmed a run, but the record may still lack the problems that the run has left. */

@@ -39,6 +39,8 @@ async function breakShop(node: SceneNode, scene: Scene): Promise<void> {
 async function expectRetryToFail({ identity }: SceneNode, { site, isPublishing }: Scene): Promise<void> {
   const failure = { code: 1, err: expect.stringContaining(`no update is sent to ${identity}`) };
   expect(await site.cli('update', '--match', identity, '--yes')).toMatchObject(failure);
+  const { err } = await site.cli('update', identity, '--dry-run');
+  expect(err).toContain('a service already needs attention');
   if (!isPublishing) return;
   const apply = ['apply', site.path('profiles.yaml'), '--yes', '--match', identity];
   expect(await site.cli(...apply)).toMatchObject(failure);
