@@ -95,7 +95,13 @@ test.each([
     await site.run('backup', archive, '--site', site.directory);
     const withoutShop = { files: [{ path: 'motd', content: 'hello' }], managed_agent: { services: {} } };
     site.reply(name, withoutShop);
-    for (const reason of ['SERVICE_NOT_STOPPED', 'SERVICE_UNREPAIRED']) {
+    // The site can lack the certificate of a probed node's latest boot, which only --address accepts.
+    const reprovisionProbed = () => site.run('reprovision', name, '--address', machine.address);
+    if (isProbed) {
+      await reprovisionProbed();
+      await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'FAILING' });
+    }
+    for (const reason of isProbed ? [] : ['SERVICE_NOT_STOPPED', 'SERVICE_UNREPAIRED']) {
       const result = await site.cli('reprovision', '--all', '--yes');
       expect(result).toMatchObject({ code: 1, out: expect.stringContaining(reason) });
       expect(await site.record(name), reason).toMatchObject({ health: 'FAILING' });
@@ -107,7 +113,7 @@ test.each([
     // The restored reply would bring the service back, and its hook would end the finding.
     site.reply(name, withoutShop);
     await machine.start();
-    if (isProbed) await site.run('reprovision', name);
+    if (isProbed) await reprovisionProbed();
     await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'FAILING' });
     // The restored store does not know the node's boot.
     const address = isProbed ? machine.address : '127.0.0.1:0';
@@ -118,7 +124,7 @@ test.each([
     if (!isProbed)
       expect(await machine.local('wait')).toMatch(/is configured.*warning: an earlier run.*shop/s);
     expect(await machine.local('status')).toMatch(/Problem: +in an earlier run, .*shop/);
-    await site.run('reprovision', '--all', '--yes');
+    if (!isProbed) await site.run('reprovision', '--all', '--yes');
     await site.restartProvisioner();
     expect(await site.record(name)).toMatchObject({ health: 'WELL', findings: [] });
   },
