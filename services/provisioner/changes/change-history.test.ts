@@ -78,6 +78,25 @@ test.each([
   expect(await resultWith(rollouts, [], [node])).toBe(expected);
 });
 
+const reprovisioning = v7({ msecs: 21 });
+
+test.each([
+  [
+    'leaves a finding again',
+    { installation: { unstoppedServices: [{ name: 'shop', runId: reprovisioning }] } },
+  ],
+  ['cannot be rolled back', { state: 'FAILED', reason: 'ROLLBACK_FAILED' }],
+])('a change stays failed if a forced reprovisioning %s', async (_, result) => {
+  const results = [{ identity: 'web1', result: 'FAILED' as const, reason: 'SERVICE_UNVERIFIED' }];
+  const rollouts = [rollout(3, 'db1', 'SUCCEEDED'), { ...failure, results }].map((each) => ({
+    ...each,
+    endedAt: 10,
+  }));
+  const node = { identity: 'web1', forcedBy: v7({ msecs: 20 }), confirmed: { runId: reprovisioning } };
+  expect(await resultWith(rollouts, [], [{ ...node, ...result }])).toBe('FAILED');
+  expect(await resultWith(rollouts, [], [node])).toBe('SUCCEEDED');
+});
+
 test('a failure that a node reports after its rollout has ended fails the change', async () => {
   const own = rollout(2, 'web1', 'SUCCEEDED');
   expect(await resultWith([own], [own.id])).toBe('FAILED');

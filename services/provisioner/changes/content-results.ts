@@ -8,7 +8,7 @@ import { startOfRun } from '../../../shared/model/identity.js';
 import { type ContentFailure, contentFailureOf, isLastingFailure } from '../model/content-failure.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
 import type { NodeRecord } from '../model/node-record.js';
-import { hasServiceFinding } from '../model/service-problems.js';
+import { hasServiceFinding, serviceProblemsOf } from '../model/service-problems.js';
 import type { KeyedEntry, KeyedStore } from '../store/keyed-store.js';
 import type { Planner } from '../updates/plan/planner.js';
 import type { RolloutSite } from './rollouts/context.js';
@@ -95,9 +95,7 @@ export class ContentResults implements EventSink {
     const withFiles = failures.filter(({ keepsFiles }) => keepsFiles).map(({ identity }) => identity);
     const records = withFiles.length === 0 ? [] : await this.#options.records(withFiles);
     const endedAt = Math.max(...rollouts.map((rollout) => rollout.endedAt ?? Number.POSITIVE_INFINITY));
-    // A later forced run has cleared the rollouts' finding. A new one counts against the run that caused it.
-    const wasCleared = ({ forcedBy }: NodeRecord) => forcedBy !== undefined && startOfRun(forcedBy) > endedAt;
-    const open = records.filter((record) => hasServiceFinding(record) && !wasCleared(record));
+    const open = records.filter((record) => hasFindingSince(record, endedAt));
     const unrepaired = new Set<string>(open.map(({ identity }) => identity));
     return failures
       .filter(({ identity, keepsFiles }) => !keepsFiles || unrepaired.has(identity))
@@ -223,6 +221,20 @@ export async function profileWithFailure(
   // Without a plan or a delivery, a fix looks like any other edit, so only a revert counts.
   const isReverted = isInstalled && !record.update?.fingerprint && record.agentFallback === undefined;
   return supersedes !== undefined || isReverted || isFrozen ? undefined : profile || undefined;
+}
+
+/**
+ * Returns true if the node's finding about a service can be the one that a rollout has left. After a later forced run, an
+ * update's finding counts against its own change. A provisioning has no change, and repeats the content of all earlier ones.
+ *
+ * @param endedAt when the rollout ended
+ */
+function hasFindingSince(record: NodeRecord, endedAt: number): boolean {
+  const { forcedBy, reason, confirmed } = record;
+  if (!hasServiceFinding(record)) return false;
+  if (forcedBy === undefined || startOfRun(forcedBy) <= endedAt) return true;
+  const isFromProvisioning = serviceProblemsOf(record).some(({ runId }) => runId <= (confirmed?.runId ?? ''));
+  return isFromProvisioning || reason === 'ROLLBACK_FAILED';
 }
 
 function keyOf({ state, identity }: NodeRecord): string {
