@@ -171,6 +171,7 @@ export function createProvisioner(
     nodeKeys.publisher.restored(await nodeKeys.bindings.restore(partitions, retired));
     for (const record of restored) {
       runs.confirmations.resume(record);
+      runs.targetChecks.resume(record);
       control.recover(record);
       updater.resume(record);
       bindingCommands.markRetired(record.identity);
@@ -234,6 +235,7 @@ export function createProvisioner(
       stopping = true;
       onReadinessChange();
       intake.stop();
+      runs.targetChecks.close();
       for (const each of [tracker, inspector, assessor, caApproval, ephemeralNames, readmission])
         each.close();
       await Promise.all([fleet.stop(graceMs), updater.stop(graceMs)]);

@@ -126,9 +126,6 @@ async function prepareDecryption(
 const storedSecretsStep =
   '  stored secrets              repeat each slipway secret set and delete, or updates deliver the old values\n';
 
-const staticTargetsStep = `  static targets              slipway reprovision NAME for each that has changed; until then it can look well after a failure
-`;
-
 function nextSteps(
   site: string,
   { manifest, runtime, store, kept, newerCas }: RestoredSite,
@@ -150,7 +147,6 @@ function nextSteps(
   const usesNodeKeys = !['off', 'false'].includes(
     readSettings(site, 'provisioner').get('node_keys') ?? 'off',
   );
-  const hasTargets = [...readSettings(site, 'discovery').keys()].some((name) => name.startsWith('targets'));
   const pending =
     runtime === 'kubernetes'
       ? `The commands below load the store into the volume or database that ${sitePaths.helmValues} chooses.`
@@ -170,7 +166,7 @@ Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing
   operator revocations        slipway operator revoke
 ${isPublishing(site) ? storedSecretsStep : ''}  profile edits               and edits of secrets, the settings and the helper; then ${isPublishing(site) ? 'run "slipway apply", even without edits' : 'check "slipway plan"'}
   certificate names           in the profiles; once the site is open, renewals deliver the restored names
-${hasTargets ? staticTargetsStep : ''}
+
 ${usesNodeKeys ? 'Then' : 'Closed enrolment has no effect while node_keys is off. After you turn node_keys on,'} let new nodes enrol:
   slipway identity open
 `;

@@ -363,6 +363,16 @@ const table = {
     isPlanResult: true,
     detect: assessment.beingChecked,
   },
+  TARGET_UNCHECKED: {
+    severity: 'INFO',
+    health: 'WAITING',
+    title: 'yet to answer about their services',
+    meaning:
+      "After a restore or a failover, the record of a [static target](configuration.md#static-targets) may lack a later problem with a service. Ends when the node answers the provisioner's call, which is repeated at least once a minute",
+    advice:
+      "Check that the node's agent is running. The provisioner logs the first failed call as target_check_failed",
+    detect: services.targetUnchecked,
+  },
   PROVISIONING_REFUSED: {
     severity: 'INFO',
     health: 'INACTIVE',

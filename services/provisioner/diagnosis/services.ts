@@ -8,7 +8,7 @@ import {
   type UnstoppedService,
 } from '../../../shared/model/installation.js';
 import type { NodeRecord } from '../model/node-record.js';
-import { rollbackFailedSince, serviceProblemsOf } from '../model/service-problems.js';
+import { isUncheckedTarget, rollbackFailedSince, serviceProblemsOf } from '../model/service-problems.js';
 import type { Detected, Subject } from './subject.js';
 
 /** The step after a repair by hand. */
@@ -64,6 +64,11 @@ export function serviceUnverified({ record }: Subject): Detected {
     cause: `does not know the state of ${titleOf(service)}, because a hook was interrupted`,
     details: service.message,
   }));
+}
+
+export function targetUnchecked({ record }: Subject): Detected {
+  if (!isUncheckedTarget(record)) return undefined;
+  return { cause: `has yet to answer at ${record.address}, so the state of its services is unknown` };
 }
 
 function servicesWith(wanted: ServiceProblem, record: NodeRecord): UnstoppedService[] {

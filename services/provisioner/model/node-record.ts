@@ -221,6 +221,10 @@ export interface NodeRecord {
         readonly configurationDigest?: string | undefined;
         /** Set only for a node that does not check in. Read it through `serviceProblemsOf`. */
         readonly serviceProblems?: readonly UnstoppedService[] | undefined;
+        /** Set while a static target has yet to answer after a restore. Read it through `isUncheckedTarget`. */
+        readonly isUnchecked?: true | undefined;
+        /** The event log's ID when it last answered. */
+        readonly checkedUnder?: string | undefined;
       }
     | undefined;
   /** The last boot that was seen to run the confirmed configuration. */

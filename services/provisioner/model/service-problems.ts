@@ -39,6 +39,11 @@ export function hasServiceFinding(record: NodeRecord): boolean {
   return rollbackFailedSince(record) !== undefined || serviceProblemsOf(record).length > 0;
 }
 
+/** Returns true if the record of a static target may lack problems from a run that the store has lost. */
+export function isUncheckedTarget(record: NodeRecord | undefined): boolean {
+  return record?.source === 'PROBED' && record.confirmed?.isUnchecked === true;
+}
+
 /** Returns true if the node has confirmed a run, but the record may still lack the problems that the run has left. */
 export function awaitsServiceProblems({ checkIn, installation }: NodeRecord, runId: string): boolean {
   if (checkIn === undefined) return false;

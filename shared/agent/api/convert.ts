@@ -96,14 +96,18 @@ export function fromInventory(inventory: Inventory): GetInventoryResponse {
 }
 
 /** @param record undefined if the node has no record of the run */
-export function fromRunRecord(record: (RunRecord & WithServiceProblems) | undefined): GetRunStatusResponse {
+export function fromRunRecord(
+  record: RunRecord | undefined,
+  node: WithServiceProblems,
+): GetRunStatusResponse {
+  const serviceProblems = toWireServiceProblems(node.serviceProblems);
   if (record === undefined) {
-    return { stage: RunStage.NONE, configurationDigest: Buffer.of(), updatedAt: undefined };
+    return { stage: RunStage.NONE, configurationDigest: Buffer.of(), updatedAt: undefined, serviceProblems };
   }
   return {
     stage: RunStage[record.stage],
     configurationDigest: Buffer.from(record.configurationDigest, 'hex'),
     updatedAt: toTimestamp(record.updatedAt),
-    serviceProblems: toWireServiceProblems(record.serviceProblems),
+    serviceProblems,
   };
 }

@@ -72,7 +72,7 @@ export function createNodeAgentApi(dispatcher: Dispatcher, log: Logger): NodeAge
     ),
     getInventory: serve('GetInventory', async (agent, call) => fromInventory(await agent.getInventory(call))),
     getRunStatus: serve('GetRunStatus', async (agent, call, request: { runId: string }) =>
-      fromRunRecord(await agent.getRunStatus(call, request.runId)),
+      fromRunRecord(await agent.getRunStatus(call, request.runId), agent),
     ),
     updateRelease: serve('UpdateRelease', async (agent, call, { repository, version }) => {
       await agent.updateRelease(call, { repository, version });

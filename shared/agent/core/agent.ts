@@ -218,11 +218,14 @@ export class Agent {
    * @returns the run's record, or undefined if the node has none
    * @throws RefusedError, AgentStoppedError
    */
-  async getRunStatus(call: Call, runId: string): Promise<(RunRecord & WithServiceProblems) | undefined> {
-    const { store, platform } = this.#options;
+  async getRunStatus(call: Call, runId: string): Promise<RunRecord | undefined> {
     await this.#mutations.admitRead('GetRunStatus', call);
-    const run = findRun(store.state, runId.toLowerCase());
-    return run?.stage === 'CONFIRMED' ? { ...run, serviceProblems: platform.unstoppedServices?.() } : run;
+    return findRun(this.#options.store.state, runId.toLowerCase());
+  }
+
+  /** The node's services that may not be in the state that its files describe. Show them only to an admitted caller. */
+  get serviceProblems(): WithServiceProblems['serviceProblems'] {
+    return this.#options.platform.unstoppedServices?.();
   }
 
   /**

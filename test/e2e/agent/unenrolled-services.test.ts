@@ -95,36 +95,33 @@ test.each([
     await site.run('backup', archive, '--site', site.directory);
     const withoutShop = { files: [{ path: 'motd', content: 'hello' }], managed_agent: { services: {} } };
     site.reply(name, withoutShop);
-    // The site can lack the certificate of a probed node's latest boot, which only --address accepts.
-    const reprovisionProbed = () => site.run('reprovision', name, '--address', machine.address);
-    if (isProbed) {
-      await reprovisionProbed();
-      await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'FAILING' });
-    }
-    for (const reason of isProbed ? [] : ['SERVICE_NOT_STOPPED', 'SERVICE_UNREPAIRED']) {
+    for (const reason of ['SERVICE_NOT_STOPPED', 'SERVICE_UNREPAIRED']) {
       const result = await site.cli('reprovision', '--all', '--yes');
       expect(result).toMatchObject({ code: 1, out: expect.stringContaining(reason) });
       expect(await site.record(name), reason).toMatchObject({ health: 'FAILING' });
     }
 
     await machine.stop();
-    const advice = await site.restore(archive, [machine]);
-    expect(advice.includes('static targets slipway reprovision NAME')).toBe(isProbed);
+    await site.restore(archive, [machine]);
+    if (isProbed)
+      expect(await site.record(name)).toMatchObject({
+        health: 'WAITING',
+        findings: [{ code: 'TARGET_UNCHECKED' }],
+      });
     // The restored reply would bring the service back, and its hook would end the finding.
     site.reply(name, withoutShop);
     await machine.start();
-    if (isProbed) await reprovisionProbed();
     await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'FAILING' });
-    // The restored store does not know the node's boot.
-    const address = isProbed ? machine.address : '127.0.0.1:0';
-    const forced = await site.cli('reprovision', name, '--force', '--address', address);
+    // The restored store has the certificate of a reporting node's earlier boot.
+    const address = isProbed ? [] : ['--address', '127.0.0.1:0'];
+    const forced = await site.cli('reprovision', name, '--force', ...address);
     expect(forced).toMatchObject({ code: 0, err: expect.stringContaining('repairs nothing') });
     await expect.poll(() => site.record(name), patiently).toMatchObject({ health: 'WELL' });
     // The wait needs an answer to a report, which a probed node never gets.
     if (!isProbed)
       expect(await machine.local('wait')).toMatch(/is configured.*warning: an earlier run.*shop/s);
     expect(await machine.local('status')).toMatch(/Problem: +in an earlier run, .*shop/);
-    if (!isProbed) await site.run('reprovision', '--all', '--yes');
+    await site.run('reprovision', '--all', '--yes');
     await site.restartProvisioner();
     expect(await site.record(name)).toMatchObject({ health: 'WELL', findings: [] });
   },

@@ -95,7 +95,7 @@ export function createNodeAgent(transport: Transport): NodeAgent {
       })),
     getRunStatus: (caller, limits) =>
       transport('GetRunStatus', caller, limits, async (agent, call) =>
-        toRunStatus(fromRunRecord(await agent.getRunStatus(call, caller.runId))),
+        toRunStatus(fromRunRecord(await agent.getRunStatus(call, caller.runId), agent)),
       ),
     close: () => {},
   };

@@ -16,6 +16,7 @@ import {
   type NodeFeatures,
   type Release,
   type RunStage,
+  type RunStatus,
 } from '../../../services/provisioner/model/node-agent.js';
 import { configurationDigestOf } from '../../../services/provisioner/transport/node-client/convert.js';
 import type { Clock } from '../../../shared/async/clock.js';
@@ -71,6 +72,7 @@ export class FakeNode {
   /** The hex SHA-256 of the node's certificate, or empty without TLS. */
   certificateSha256 = '';
   features: NodeFeatures = { jwt: true, ed25519: true, pki: true, upgrades: true, files: false };
+  serviceProblems: RunStatus['serviceProblems'];
   readonly keys = new NodeKeys();
   inventory: Inventory = {
     version: '1.0.0',
@@ -186,7 +188,10 @@ export class FakeNode {
           return { message: 'restarting into provisioning mode', restartingInMs: 1_000 };
         }),
       getRunStatus: (caller, limits) =>
-        this.#call('getRunStatus', caller, limits, () => ({ ...this.#record(caller.runId) })),
+        this.#call('getRunStatus', caller, limits, () => ({
+          ...this.#record(caller.runId),
+          serviceProblems: this.serviceProblems,
+        })),
       close: () => {
         if (open) this.openChannels -= 1;
         open = false;

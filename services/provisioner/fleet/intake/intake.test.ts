@@ -157,3 +157,26 @@ describe('a node reported by another discovery service', () => {
     expect(harness.fleet.status.hosts.QUEUED).toBe(1);
   });
 });
+
+it.each([0, 120_000])(
+  "does not pin a confirmed node to its configured boot's certificate if that boot is sighted %i ms later",
+  async (laterMs) => {
+    const harness = new FleetHarness();
+    const seen = sighted('a', 1, { source: 'PROBED', certificateSha256: 'cc' });
+    const { identity } = seen.node;
+    harness.intake.handle(seen);
+    await harness.end(provisioned);
+    const runId = harness.records.get(identity)?.run?.runId ?? newRunId();
+    harness.events.publish({
+      type: 'NODE_CONFIRMED',
+      identity,
+      runId,
+      configurationDigest: '',
+      onItsOwnWord: false,
+      afterMs: 0,
+    });
+    await harness.clock.advance(laterMs);
+    harness.intake.handle(seen);
+    expect(harness.records.get(identity)).toMatchObject({ expectConfigured: true, certificateSha256: '' });
+  },
+);

@@ -4,7 +4,12 @@ import type { Clock } from '../../../../shared/async/clock.js';
 import type { BootId } from '../../../../shared/model/identity.js';
 import { isCallHome } from '../../../../shared/model/route.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import { leftUnadmitted, notAdmitted, reportedConfigured, sighted } from '../../history/records/changes.js';
+import {
+  leftUnadmitted,
+  notAdmitted,
+  reportedConfigured,
+  sightedWaiting,
+} from '../../history/records/changes.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
 import type { EventSink } from '../../model/event.js';
 import type { Conflict, HostEvent, NodeEvent } from '../../model/node-event.js';
@@ -82,7 +87,7 @@ export class Intake {
       case 'SIGHTED':
       case 'UPGRADED':
         records.upsert(identity, (record) =>
-          host ? sighted(record, host.node) : notAdmitted(record, event.node),
+          host ? sightedWaiting(record, host.node) : notAdmitted(record, event.node),
         );
         return;
       case 'SHUTDOWN':

@@ -6,6 +6,7 @@ import { causes, findCause } from '../../../../shared/model/causes.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { isOpenToReport } from '../../history/records/apply-run-event.js';
+import { problemsReported } from '../../history/records/changes.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
 import type { Binding } from '../../model/binding.js';
 import type { EventSink } from '../../model/event.js';
@@ -18,7 +19,6 @@ import {
   type RecordedRun,
   type RecordOf,
 } from '../../model/node-record.js';
-import { hasServiceFinding } from '../../model/service-problems.js';
 import type { Confirmations } from '../../run/confirmations.js';
 import type { Verdict } from '../fleet.js';
 
@@ -170,11 +170,8 @@ export class Reports {
       (run?.outcome !== undefined || !this.#isEnrolled(node))
     ) {
       this.#rejected.set(identity, runId);
-      // A restored store does not know the node's last run, but must not call the node well. A rejected report ends no finding.
-      if (serviceProblems !== undefined && record?.confirmed !== undefined && !hasServiceFinding(record))
-        updateRecord(identity, ({ confirmed }) => ({
-          confirmed: confirmed && { ...confirmed, serviceProblems },
-        }));
+      // A restored store does not know the node's last run, but must not call the node well.
+      updateRecord(identity, (current) => problemsReported(current, serviceProblems));
       log.warn(
         { event: 'report_rejected', identity, run_id: runId, address },
         'a node reports a configuration that this site has no record of sending; it is not confirmed. Check the machine, and reprovision it if it is yours',

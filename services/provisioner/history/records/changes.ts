@@ -1,10 +1,14 @@
 // Computes the changes to a record that no provisioning event describes: sightings and restarts of the
 // provisioner. All functions are pure.
 
+import type { WithServiceProblems } from '../../../../shared/model/installation.js';
 import type { NodeGoneEvent, ProvisionedEvent, SightedNode } from '../../model/node-event.js';
 import type { NodeRecord } from '../../model/node-record.js';
+import { hasServiceFinding } from '../../model/service-problems.js';
 import { type Change, configuredElsewhere, gone, idleState, withChange } from './record-change.js';
 import { storableText } from './storable-text.js';
+
+type ServiceProblems = WithServiceProblems['serviceProblems'];
 
 /** Discovery enforces the same limits. They are applied again because it is a separate service. */
 const limits = { labels: 16, name: 63, value: 255, version: 255 } as const;
@@ -33,6 +37,15 @@ export function sighted(record: NodeRecord, node: SightedNode): Change {
     version: storableText(version, limits.version) || record.version,
     labels: Object.fromEntries(entries),
   };
+}
+
+/**
+ * Like {@link sighted}, but ignores the boot that a confirmation has shown to be over. Discovery sights a static target until
+ * its next probe, and the old certificate would make every later call to the node fail.
+ */
+export function sightedWaiting(record: NodeRecord, node: SightedNode): Change {
+  const hasRestarted = record.expectConfigured && record.confirmed?.bootId === node.bootId;
+  return hasRestarted ? undefined : sighted(record, node);
 }
 
 /** Lists a new node as waiting if a pause or a full queue keeps the fleet from admitting it. */
@@ -66,6 +79,25 @@ export function reportedConfigured(record: NodeRecord, { node, runId }: Provisio
     return undefined;
   const change = sighted(record, node);
   return record.configuredBoot === node.bootId ? change : { ...change, configuredBoot: node.bootId };
+}
+
+/** Stores problems that came without a confirmation. They can raise a finding, but never end or replace one. */
+export function problemsReported(record: NodeRecord, serviceProblems: ServiceProblems): Change {
+  if (serviceProblems === undefined || record.confirmed === undefined || hasServiceFinding(record))
+    return undefined;
+  return { confirmed: { ...record.confirmed, serviceProblems } };
+}
+
+export function markedUnchecked({ confirmed }: NodeRecord): Change {
+  if (confirmed === undefined || confirmed.isUnchecked) return undefined;
+  return { confirmed: { ...confirmed, isUnchecked: true } };
+}
+
+/** Stores a static target's answer, unless a newer confirmation has overtaken it. */
+export function targetChecked(record: NodeRecord, serviceProblems: ServiceProblems, logId: string): Change {
+  const confirmed = problemsReported(record, serviceProblems)?.confirmed ?? record.confirmed;
+  if (!confirmed?.isUnchecked) return undefined;
+  return { confirmed: { ...confirmed, isUnchecked: undefined, checkedUnder: logId } };
 }
 
 /** Stores the details of a host that the fleet is about to release. */

@@ -13,6 +13,7 @@ import { Fences } from '../../run/fences.js';
 import { IgnoredUpgrades } from '../../run/ignored-upgrades.js';
 import { createConfirmationPoller } from '../../run/probe.js';
 import type { RunnerDependencies } from '../../run/runner.js';
+import { TargetChecks } from '../../run/target-checks.js';
 import { StoredDeliveries } from '../../updates/deliveries/deliveries.js';
 import type { Base, Later } from './base.js';
 import type { Network } from './transport.js';
@@ -21,6 +22,7 @@ export interface Runs {
   readonly fences: Fences;
   readonly owns: (identity: Identity) => boolean;
   readonly confirmations: Confirmations;
+  readonly targetChecks: TargetChecks;
   readonly resultTimeoutMs: () => number;
   readonly helper: ProfileHelper;
   readonly siteHelper: SiteHelper | undefined;
@@ -45,6 +47,18 @@ export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, la
     pollConfirmation: createConfirmationPoller({ ...timeouts, dial, tokens, clock, random }),
     timeoutMs: resultTimeoutMs,
     owns,
+  });
+  const logId = () => base.recordedEvents.position().logId;
+  const targetChecks = new TargetChecks({
+    ...timeouts,
+    records,
+    logId,
+    dial,
+    tokens,
+    fences,
+    clock,
+    random,
+    log,
   });
   const helperOptions: SiteHelperOptions | undefined = config.helper && {
     command: config.helper,
@@ -97,7 +111,7 @@ export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, la
     enrolment,
     tokens,
     tracer: base.tracer,
-    newRunId: (identity) => newMarkedRunId(base.recordedEvents.position().logId, identity),
+    newRunId: (identity) => newMarkedRunId(logId(), identity),
     hasLease: () => membership?.hasLease ?? true,
     newNonce: () => randomBytes(32),
     intervalMs: () => staleness.intervalMs,
@@ -110,6 +124,7 @@ export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, la
     fences,
     owns,
     confirmations,
+    targetChecks,
     resultTimeoutMs,
     helper,
     siteHelper,

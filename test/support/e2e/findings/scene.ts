@@ -89,7 +89,7 @@ export class Scene {
   }
 
   /** Returns a function that restores the site, without the disk of a stopped machine, which is in its directory. */
-  async backUp(): Promise<(machine: Machine) => Promise<unknown>> {
+  async backUp(): Promise<(machine: Machine) => Promise<void>> {
     const { site } = this;
     const archive = join(temporaryDirectory(), 'site.tar.gz');
     await site.run('backup', archive, '--site', site.directory);

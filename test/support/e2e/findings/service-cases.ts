@@ -2,7 +2,10 @@
 
 import { mkdirSync } from 'node:fs';
 import { expect } from 'vitest';
+import { freePorts } from '../../../../cli/demo/launch/ports.js';
 import { readOrEmpty } from '../../../../shared/files/text-file.js';
+import { routes } from '../node-keys/machine.js';
+import { eventually } from '../node-keys/program.js';
 import type { FindingCase } from './case.js';
 import type { Scene, SceneNode } from './scene.js';
 
@@ -44,6 +47,12 @@ async function expectRetryToFail({ identity }: SceneNode, { site, isPublishing }
   if (!isPublishing) return;
   const apply = ['apply', site.path('profiles.yaml'), '--yes', '--match', identity];
   expect(await site.cli(...apply)).toMatchObject(failure);
+}
+
+async function setTargets({ site }: Scene, targets: readonly string[]): Promise<void> {
+  site.configure('discovery', { targets });
+  await site.discovery.end('SIGTERM');
+  await site.startDiscovery();
 }
 
 export const serviceCases: readonly FindingCase[] = [
@@ -100,5 +109,26 @@ export const serviceCases: readonly FindingCase[] = [
       expect(await update).toMatchObject({ code: 1, out: expect.stringContaining('SERVICE_UNVERIFIED') });
     },
     commands: ['update'],
+  },
+  {
+    code: 'TARGET_UNCHECKED',
+    ends: 'when the node answers',
+    isExclusive: true,
+    cause: async (node, scene) => {
+      const { site } = scene;
+      const { closed } = await freePorts(['closed']);
+      const unheard = { ...routes.dialled, discovery: `127.0.0.1:${closed}`, ca: site.path('certs/ca.pem') };
+      await node.setProfile();
+      await setTargets(scene, [(await node.prepare(unheard)).address]);
+      await node.start();
+      await eventually('a well node', async () => (await site.record(node.identity))?.health === 'WELL');
+      await setTargets(scene, []);
+      const restore = await scene.backUp();
+      await node.machine.stop();
+      await restore(node.machine);
+    },
+    repair: (node) => node.start(),
+    finish: (_, { site, isPublishing }) =>
+      site.run('identity', 'open', ...(isPublishing ? ['--keep-revision'] : [])),
   },
 ];

@@ -129,20 +129,19 @@ export class KeySite {
   }
 
   /** Restores the running site, without the disks and settings of stopped machines, which are in its directory. */
-  async restore(archive: string, machines: readonly { readonly disk: string }[]): Promise<string> {
+  async restore(archive: string, machines: readonly { readonly disk: string }[]): Promise<void> {
     const aside = temporaryDirectory();
     const kept = machines.flatMap(({ disk }) => [disk, `${disk}.yaml`]);
     await this.provisioner.end('SIGTERM');
     await this.discovery.end('SIGTERM');
     for (const name of kept) fs.renameSync(this.path(name), join(aside, name));
-    const output = await this.run('restore', archive, this.directory, '--force');
+    await this.run('restore', archive, this.directory, '--force');
     for (const name of kept) {
       fs.rmSync(this.path(name), { recursive: true, force: true });
       fs.renameSync(join(aside, name), this.path(name));
     }
     await this.startDiscovery();
     await this.startProvisioner();
-    return output;
   }
 
   /** Runs a command as the operator. */

@@ -659,7 +659,7 @@ export interface GetRunStatusResponse {
   updatedAt:
     | Date
     | undefined;
-  /** For RUN_STAGE_CONFIRMED. Not set if no service has a problem. */
+  /** The node's current problems, whichever run is asked for. Not set if no service has one. */
   serviceProblems?: ServiceProblems | undefined;
 }
 
