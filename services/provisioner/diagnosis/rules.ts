@@ -368,9 +368,12 @@ const table = {
     health: 'WAITING',
     title: 'yet to answer about their services',
     meaning:
-      "After a restore or a failover, the record of a [static target](configuration.md#static-targets) may lack a later problem with a service. Ends when the node answers the provisioner's call, which is repeated at least once a minute",
-    advice:
-      "Check that the node's agent is running. The provisioner logs the first failed call as target_check_failed",
+      "After a restore or a failover, the record of a [static target](configuration.md#static-targets) may lack a later problem with a service. Ends when the node answers the provisioner's call, which is repeated about once a minute",
+    advice: [
+      "Check that the node's agent is running. The provisioner logs why its call failed, as target_check_failed",
+      step('RUN', 'If the node has moved, run "slipway reprovision NAME --address HOST:PORT"'),
+      'If the machine is gone for good and node_keys is on, run "slipway identity retire NAME"',
+    ],
     detect: services.targetUnchecked,
   },
   PROVISIONING_REFUSED: {

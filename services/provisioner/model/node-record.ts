@@ -223,7 +223,7 @@ export interface NodeRecord {
         readonly serviceProblems?: readonly UnstoppedService[] | undefined;
         /** Set while a static target has yet to answer after a restore. Read it through `isUncheckedTarget`. */
         readonly isUnchecked?: true | undefined;
-        /** The event log's ID when it last answered. */
+        /** The event log's ID when the target last answered. */
         readonly checkedUnder?: string | undefined;
       }
     | undefined;

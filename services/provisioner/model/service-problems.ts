@@ -22,7 +22,7 @@ export function serviceProblemsOf({ installation, confirmed, forcedBy }: NodeRec
   );
 }
 
-/** Returns when a rollback failed, unless the node has activated something since. */
+/** Returns the time of a failed rollback, or undefined if the node has activated something since. */
 export function rollbackFailedSince({
   rollbackFailedAt,
   update,

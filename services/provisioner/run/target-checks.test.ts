@@ -5,7 +5,7 @@ import { FakeNode } from '../../../test/support/fakes/fake-node-agent.js';
 import { FakeRecords } from '../../../test/support/fakes/fake-records.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { newMarkedRunId } from '../model/run-id.js';
-import { hasServiceFinding, isUncheckedTarget } from '../model/service-problems.js';
+import { hasServiceFinding, isUncheckedTarget, serviceProblemsOf } from '../model/service-problems.js';
 import { Fences } from './fences.js';
 import { TargetChecks } from './target-checks.js';
 
@@ -51,6 +51,32 @@ it('raises the finding that a run after the backup has left', async () => {
   expect(isUncheckedTarget(record())).toBe(false);
   expect(hasServiceFinding(record())).toBe(true);
   expect(node.openChannels).toBe(0);
+});
+
+it('adds the later findings to those in the backup', async () => {
+  const shop = { name: 'shop', runId: newRunId(), message: '', problem: 'NOT_STOPPED' } as const;
+  const db = { ...shop, name: 'db', runId: newRunId() };
+  const { node, record, takeOver } = harness({
+    confirmed: { at: 0, runId: shop.runId, serviceProblems: [shop] },
+  });
+  node.serviceProblems = [shop, db];
+  takeOver('second');
+  await settle();
+  expect(serviceProblemsOf(record())).toEqual([shop, db]);
+});
+
+it("does not overtake an operator's command, and gets past the fence that one has left", async () => {
+  const { clock, node, record, takeOver } = harness();
+  node.gone = true;
+  takeOver('second');
+  await clock.advance(minute);
+  const command = { value: BigInt(clock.now()), runId: newRunId(), idleSeconds: '0' };
+  node.fence = command;
+  node.gone = false;
+  for (let second = 0; second < 60 && node.count('getRunStatus') === 0; second++) await clock.advance(1_000);
+  expect([node.count('getRunStatus'), node.fence]).toEqual([1, command]);
+  await clock.advance(minute);
+  expect(isUncheckedTarget(record())).toBe(false);
 });
 
 it('asks a node once for each restore', async () => {

@@ -13,7 +13,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { markedUnchecked, targetChecked } from '../history/records/changes.js';
 import type { NodeRecords } from '../history/records/node-records.js';
-import type { Dial, RunStatus } from '../model/node-agent.js';
+import { type Dial, NodeCallError, type RunStatus } from '../model/node-agent.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { isOwnRunId } from '../model/run-id.js';
 import { isUncheckedTarget } from '../model/service-problems.js';
@@ -65,17 +65,21 @@ export class TargetChecks {
 
   /** Every failure is retried, because an operator can remove any cause, such as a missing secret or binding. */
   #taskFor(identity: Identity): NodeTask {
-    const { records, logId, log } = this.#options;
+    const { records, logId, tokens, fences, log } = this.#options;
+    const newSession = () => new Session(newRunId(), fences.next(), tokens());
+    // A fence for each attempt could overtake that of an operator's command, which would then fail.
+    let session = newSession();
     let hasWarned = false;
     const attempt = async (signal: AbortSignal): Promise<TaskFailure | undefined> => {
       const record = records.get(identity);
       if (record?.state !== 'CONFIRMED') return { why: 'the node is not confirmed', isTransient: true };
       try {
-        const { serviceProblems } = await this.#statusOf(record, signal);
+        const { serviceProblems } = await this.#statusOf(record, session, signal);
         records.update(identity, (current) => targetChecked(current, serviceProblems, logId()));
         return undefined;
       } catch (error) {
         signal.throwIfAborted();
+        if (error instanceof NodeCallError && error.failure.kind === 'STATUS') session = newSession();
         const why = messageOf(error);
         if (!hasWarned) log.warn({ event: 'target_check_failed', identity, why }, failureMessage);
         hasWarned = true;
@@ -92,15 +96,18 @@ export class TargetChecks {
   }
 
   /** @throws if the node cannot be called, or is not configured */
-  async #statusOf({ identity, address }: NodeRecord, signal: AbortSignal): Promise<RunStatus> {
-    const { dial, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
+  async #statusOf(
+    { identity, address }: NodeRecord,
+    session: Session,
+    signal: AbortSignal,
+  ): Promise<RunStatus> {
+    const { dial, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
     const agent = dial({ identity, address, certificateSha256: '', anyBoot: true });
     try {
       const found = await agent.identify({ timeoutMs: identifyTimeoutMs, signal });
       if (found.identity !== identity || found.isRebinding)
         throw new Error(`another machine answers at ${address}`);
       if (found.provisioning) throw new Error('the node is in provisioning mode');
-      const session = new Session(newRunId(), fences.next(), tokens());
       // The node would store an enrolment, and the store's can be older than its own.
       const { enrolment: _, ...callee } = found;
       return await getRunStatus(agent, session, callee, { timeoutMs: rpcTimeoutMs, signal });

@@ -8,7 +8,7 @@ import {
   leftUnadmitted,
   notAdmitted,
   reportedConfigured,
-  sightedWaiting,
+  sightedUnlessRestarted,
 } from '../../history/records/changes.js';
 import type { NodeRecords } from '../../history/records/node-records.js';
 import type { EventSink } from '../../model/event.js';
@@ -87,7 +87,7 @@ export class Intake {
       case 'SIGHTED':
       case 'UPGRADED':
         records.upsert(identity, (record) =>
-          host ? sightedWaiting(record, host.node) : notAdmitted(record, event.node),
+          host ? sightedUnlessRestarted(record, host.node) : notAdmitted(record, event.node),
         );
         return;
       case 'SHUTDOWN':

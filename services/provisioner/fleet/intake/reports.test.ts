@@ -345,12 +345,13 @@ describe('a confirmed node', () => {
   );
 });
 
-it('lets a rejected report raise a finding about a service, but not replace it', async () => {
+it('lets a rejected report add a finding about a service, but not end one', async () => {
   const node = new Node();
   await node.report(2, await node.run(1, provisioned));
   for (const name of ['shop', 'db']) {
     const runId = newRunId();
     await node.report(2, runId, { serviceProblems: [{ name, runId, message: '', problem: 'NOT_STOPPED' }] });
-    expect(node.record?.confirmed?.serviceProblems).toMatchObject([{ name: 'shop' }]);
   }
+  await node.report(2, newRunId());
+  expect(node.record?.confirmed?.serviceProblems).toMatchObject([{ name: 'shop' }, { name: 'db' }]);
 });

@@ -1,10 +1,10 @@
 // Computes the changes to a record that no provisioning event describes: sightings and restarts of the
 // provisioner. All functions are pure.
 
-import type { WithServiceProblems } from '../../../../shared/model/installation.js';
+import { maxUnstoppedServices, type WithServiceProblems } from '../../../../shared/model/installation.js';
 import type { NodeGoneEvent, ProvisionedEvent, SightedNode } from '../../model/node-event.js';
 import type { NodeRecord } from '../../model/node-record.js';
-import { hasServiceFinding } from '../../model/service-problems.js';
+import { serviceProblemsOf } from '../../model/service-problems.js';
 import { type Change, configuredElsewhere, gone, idleState, withChange } from './record-change.js';
 import { storableText } from './storable-text.js';
 
@@ -12,6 +12,9 @@ type ServiceProblems = WithServiceProblems['serviceProblems'];
 
 /** Discovery enforces the same limits. They are applied again because it is a separate service. */
 const limits = { labels: 16, name: 63, value: 255, version: 255 } as const;
+
+/** Room for two of a node's lists: the confirmed one and a later one. */
+const maxServiceProblems = 2 * maxUnstoppedServices;
 
 /** Stores the address, certificate, version and labels of a sighting that the fleet has accepted. */
 export function sighted(record: NodeRecord, node: SightedNode): Change {
@@ -43,7 +46,7 @@ export function sighted(record: NodeRecord, node: SightedNode): Change {
  * Like {@link sighted}, but ignores the boot that a confirmation has shown to be over. Discovery sights a static target until
  * its next probe, and the old certificate would make every later call to the node fail.
  */
-export function sightedWaiting(record: NodeRecord, node: SightedNode): Change {
+export function sightedUnlessRestarted(record: NodeRecord, node: SightedNode): Change {
   const hasRestarted = record.expectConfigured && record.confirmed?.bootId === node.bootId;
   return hasRestarted ? undefined : sighted(record, node);
 }
@@ -81,10 +84,12 @@ export function reportedConfigured(record: NodeRecord, { node, runId }: Provisio
   return record.configuredBoot === node.bootId ? change : { ...change, configuredBoot: node.bootId };
 }
 
-/** Stores problems that came without a confirmation. They can raise a finding, but never end or replace one. */
-export function problemsReported(record: NodeRecord, serviceProblems: ServiceProblems): Change {
-  if (serviceProblems === undefined || record.confirmed === undefined || hasServiceFinding(record))
-    return undefined;
+/** Adds problems that came without a confirmation. They can raise findings, but never end or replace one. */
+export function problemsReported(record: NodeRecord, reported: ServiceProblems): Change {
+  if (reported === undefined || record.confirmed === undefined) return undefined;
+  const open = serviceProblemsOf(record);
+  const added = reported.filter(({ name }) => !open.some((known) => known.name === name));
+  const serviceProblems = [...open, ...added].slice(0, maxServiceProblems);
   return { confirmed: { ...record.confirmed, serviceProblems } };
 }
 
