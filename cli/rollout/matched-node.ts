@@ -10,8 +10,13 @@ export interface MatchedNode extends Pick<NodeRecord, 'identity' | 'state' | 'he
   readonly isCloned: boolean;
 }
 
-/** Any change produces the first two, and an ignored upgrade does not affect a rollout. */
-const routineCodes: readonly string[] = ['BEING_CHECKED', 'OUTDATED', 'UPGRADE_IGNORED'];
+/** Any change produces the first two, and the others do not affect a rollout. */
+const routineCodes: readonly string[] = [
+  'BEING_CHECKED',
+  'OUTDATED',
+  'UPGRADE_IGNORED',
+  'NOT_SEEN_SINCE_RESTORE',
+];
 
 export function matchedNode(record: NodeRecord): MatchedNode {
   const { identity, state, health, profile, findings } = record;

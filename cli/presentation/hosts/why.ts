@@ -34,8 +34,8 @@ const statesBeforeAttempt: readonly NodeState[] = [
   NodeState.REFUSED,
 ];
 
-/** These INFO findings explain why a change does not reach the node, so a more urgent finding must not hide them. */
-const alwaysShown: readonly string[] = ['FROZEN', 'UPGRADE_IGNORED'];
+/** These INFO findings explain why a change does not reach the node or its state may be old, so a more urgent one must not hide them. */
+const alwaysShown: readonly string[] = ['FROZEN', 'UPGRADE_IGNORED', 'NOT_SEEN_SINCE_RESTORE'];
 
 /** An attempt follows the end of these waits, unless another wait remains. */
 const delays: readonly WaitCause[] = [WaitCause.BACKOFF, WaitCause.DEFERRED, WaitCause.HOLD];

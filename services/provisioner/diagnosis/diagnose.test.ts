@@ -39,6 +39,15 @@ const reasons = (over: Partial<NodeRecord>, site: Partial<SiteState> = {}) =>
   problems(over, site).map(({ code }) => code);
 const checkedIn = (at: number, intervalMs = 60_000) => ({ at, intervalMs, trustedCas: [], caStatement: 0 });
 
+it.each([
+  ['aaaaaaaa', []],
+  ['aaaaaaaa,boot,run', []],
+  ['bbbbbbbb,boot,run', ['NOT_SEEN_SINCE_RESTORE']],
+])('compares the report key %s with the event log', (reportKey, expected) => {
+  const installation = { reportKey, credentials: [] } as unknown as NodeRecord['installation'];
+  expect(reasons({ installation }, { logId: 'log-aaaaaaaa' })).toEqual(expected);
+});
+
 describe('credentials', () => {
   it.each([120_000, 365 * 24 * hour])('are expiring after five sixths of a lifetime of %i ms', (lifetime) => {
     const after = (share: number) => {

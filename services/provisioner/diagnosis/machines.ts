@@ -5,6 +5,7 @@ import { keylessAdvice } from '../../../shared/refusals/advice.js';
 import { runningClone } from '../model/node-condition.js';
 import { isWithin } from '../model/node-past.js';
 import { checkInResolutionMs, type NodeRecord } from '../model/node-record.js';
+import { logMarkOf } from '../model/restored.js';
 import type { Detected, NameClaim, Occurrence, SiteState, Subject } from './subject.js';
 
 /** Exceeds the check-in interval of 500,000 nodes, which is 83 minutes. */
@@ -18,6 +19,14 @@ const lateCheckIn = { share: 1.25, graceMs: 10_000 };
 export function notCheckingIn({ record: { checkIn }, now }: Subject): Detected {
   if (checkIn === undefined || now - checkIn.at <= maxSilenceMs) return undefined;
   return { cause: 'has stopped checking in', since: checkIn.at };
+}
+
+export function notSeenSinceRestore({ record: { installation }, site: { logId } }: Subject): Detected {
+  const key = installation?.reportKey;
+  if (key === undefined || logId === undefined || key.startsWith(logMarkOf(logId))) return undefined;
+  return {
+    cause: 'has not checked in since a restore or a failover, so it may have failed without the site knowing',
+  };
 }
 
 export function cloneRunning({ record, now }: Subject): Detected {

@@ -120,7 +120,7 @@ export function provisioning({ record }: Subject): Detected {
     return {
       cause,
       since,
-      advice: "Wait for the node's hooks to finish. If they have, check that its agent can reach discovery",
+      advice: `Wait for the node's hooks to finish. If they have, check that ${record.source === 'PROBED' ? 'the provisioner can reach its agent' : 'its agent can reach discovery'}`,
     };
   const run = lastFinishedRun(record);
   if (run?.outcome !== 'SUPERSEDED') return { cause, since, details: record.message };

@@ -366,11 +366,11 @@ const table = {
   TARGET_UNCHECKED: {
     severity: 'INFO',
     health: 'WAITING',
-    title: 'yet to answer about their services',
+    title: 'not checked since a restore or a failover',
     meaning:
       "After a restore or a failover, the record of a [static target](configuration.md#static-targets) may lack a later problem with a service. Ends when the node answers the provisioner's call, which is repeated about once a minute",
     advice: [
-      "Check that the node's agent is running. The provisioner logs why its call failed, as target_check_failed",
+      "Check that the node's agent is running, and accepts the provisioner's calls",
       step('RUN', 'If the node has moved, run "slipway reprovision NAME --address HOST:PORT"'),
       'If the machine is gone for good and node_keys is on, run "slipway identity retire NAME"',
     ],
@@ -449,6 +449,16 @@ const table = {
     ],
     inAnyState: true,
     detect: updates.upgradeIgnored,
+  },
+  NOT_SEEN_SINCE_RESTORE: {
+    severity: 'INFO',
+    health: 'WELL',
+    title: 'not seen since a restore or a failover',
+    meaning:
+      "The health of an enrolled node is that of its restored record, which lacks any later failure. Ends at the node's next check-in",
+    advice: "Wait for the node's next check-in, and check that its agent is running",
+    follows: ['NOT_CHECKING_IN'],
+    detect: machines.notSeenSinceRestore,
   },
 } as const satisfies Record<string, Rule>;
 

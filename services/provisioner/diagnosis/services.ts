@@ -68,7 +68,10 @@ export function serviceUnverified({ record }: Subject): Detected {
 
 export function targetUnchecked({ record }: Subject): Detected {
   if (!isUncheckedTarget(record)) return undefined;
-  return { cause: `has yet to answer at ${record.address}, so the state of its services is unknown` };
+  return {
+    cause: `has yet to answer at ${record.address}, so the state of its services is unknown`,
+    details: record.confirmed?.checkFailure,
+  };
 }
 
 function servicesWith(wanted: ServiceProblem, record: NodeRecord): UnstoppedService[] {

@@ -29,6 +29,7 @@ export interface SiteWatchOptions {
   readonly isEnrolmentClosed: () => boolean;
   readonly enrolmentClosure?: () => SiteState['enrolmentClosure'];
   readonly isPaused: () => boolean;
+  readonly logId?: () => string;
   /** Called when a node's claim, applicant or missed update has changed. */
   readonly onChange?: (identity: Identity) => void;
   readonly clock: Clock;
@@ -113,6 +114,7 @@ export class SiteWatch {
       isEnrolmentClosed: isEnrolmentClosed(),
       enrolmentClosure: this.#options.enrolmentClosure?.(),
       isPaused: isPaused(),
+      logId: this.#options.logId?.(),
     };
   }
 

@@ -48,6 +48,8 @@ export interface SiteState {
   readonly isEnrolmentClosed: boolean;
   readonly enrolmentClosure?: EnrolmentClosure | undefined;
   readonly isPaused: boolean;
+  /** The event log's ID, which changes if the store goes back in time. */
+  readonly logId?: string | undefined;
 }
 
 export interface Subject {

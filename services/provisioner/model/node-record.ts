@@ -92,7 +92,10 @@ export interface RecordedInstallation extends Installation {
   readonly superseded?: readonly CredentialId[] | undefined;
   /** The agent's digest of the installation. */
   readonly digest?: string | undefined;
-  /** Identifies the check-in's content, so that a repeat costs no read. Undefined if the next one must be read. */
+  /**
+   * Starts with the event log's mark; see `logMarkOf`. The rest identifies the check-in's content, so that a repeat costs no
+   * read, and is absent if the next one must be read.
+   */
   readonly reportKey?: string | undefined;
   /** True while the provisioner has yet to fetch the node's changed facts or installation. */
   readonly awaitsInspection?: true | undefined;
@@ -223,6 +226,8 @@ export interface NodeRecord {
         readonly serviceProblems?: readonly UnstoppedService[] | undefined;
         /** Set while a static target has yet to answer after a restore. Read it through `isUncheckedTarget`. */
         readonly isUnchecked?: true | undefined;
+        /** Why the last call to such a target failed. */
+        readonly checkFailure?: string | undefined;
         /** The event log's ID when the target last answered. */
         readonly checkedUnder?: string | undefined;
       }

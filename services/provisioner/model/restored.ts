@@ -12,3 +12,8 @@ export const noLogId = '';
 export function isRestoredSince(writtenUnder: string | undefined, logId: string): boolean {
   return writtenUnder !== undefined && writtenUnder !== logId;
 }
+
+/** Returns the short form of a log's ID, with which an installation's `reportKey` starts. */
+export function logMarkOf(logId: string): string {
+  return logId.slice(-8);
+}

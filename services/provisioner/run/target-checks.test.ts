@@ -21,7 +21,6 @@ function harness(over: Partial<NodeRecord> = {}) {
   const confirmed = { at: 0, runId: newMarkedRunId('first', identity) };
   const address = '192.0.2.1:7430';
   records.upsert(identity, () => ({ state: 'CONFIRMED', source: 'PROBED', address, confirmed, ...over }));
-  const warnings: unknown[] = [];
   const record = () => records.get(identity) as NodeRecord;
   const takeOver = (logId: string) => {
     const checks = new TargetChecks({
@@ -34,12 +33,11 @@ function harness(over: Partial<NodeRecord> = {}) {
       rpcTimeoutMs: 10_000,
       clock,
       random: () => 0.5,
-      log: { warn: (fields: unknown) => warnings.push(fields) },
     });
     checks.resume(record());
     return checks;
   };
-  return { clock, node, records, record, takeOver, warnings };
+  return { clock, node, records, record, takeOver };
 }
 
 it('raises the finding that a run after the backup has left', async () => {
@@ -103,14 +101,14 @@ it.each([
   ['is in provisioning mode', { provisioning: true }],
   ['has lost its address to another machine', { identity: 'other.example.net' as Identity }],
 ])('keeps asking a node that %s, also after a restart', async (_, obstacle) => {
-  const { clock, node, record, takeOver, warnings } = harness();
+  const { clock, node, record, takeOver } = harness();
   const { gone, provisioning, identity } = node;
   Object.assign(node, obstacle);
   takeOver('second').close();
   takeOver('second');
   await clock.advance(60 * minute);
   expect(isUncheckedTarget(record())).toBe(true);
-  expect(warnings).toMatchObject([{ event: 'target_check_failed', identity }]);
+  expect(record().confirmed?.checkFailure).toBeTruthy();
   Object.assign(node, { gone, provisioning, identity });
   await clock.advance(1.5 * minute);
   expect(isUncheckedTarget(record())).toBe(false);

@@ -9,9 +9,8 @@ import type { Random } from '../../../shared/async/random.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { messageOf } from '../../../shared/errors.js';
 import { type Identity, newRunId } from '../../../shared/model/identity.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import { markedUnchecked, targetChecked } from '../history/records/changes.js';
+import { markedUnchecked, targetChecked, targetCheckFailed } from '../history/records/changes.js';
 import type { NodeRecords } from '../history/records/node-records.js';
 import { type Dial, NodeCallError, type RunStatus } from '../model/node-agent.js';
 import type { NodeRecord } from '../model/node-record.js';
@@ -32,13 +31,11 @@ export interface TargetChecksOptions {
   readonly rpcTimeoutMs: number;
   readonly clock: Clock;
   readonly random: Random;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 /** A node that stays off is dialled about as often as discovery probes it by default. */
 const backoff = { initialMs: 1_000, maxMs: 60_000 };
 const maxConcurrentChecks = 32;
-const failureMessage = 'cannot ask a static target about its services; retrying until it answers';
 
 export class TargetChecks {
   readonly #options: TargetChecksOptions;
@@ -65,11 +62,10 @@ export class TargetChecks {
 
   /** Every failure is retried, because an operator can remove any cause, such as a missing secret or binding. */
   #taskFor(identity: Identity): NodeTask {
-    const { records, logId, tokens, fences, log } = this.#options;
+    const { records, logId, tokens, fences } = this.#options;
     const newSession = () => new Session(newRunId(), fences.next(), tokens());
     // A fence for each attempt could overtake that of an operator's command, which would then fail.
     let session = newSession();
-    let hasWarned = false;
     const attempt = async (signal: AbortSignal): Promise<TaskFailure | undefined> => {
       const record = records.get(identity);
       if (record?.state !== 'CONFIRMED') return { why: 'the node is not confirmed', isTransient: true };
@@ -81,8 +77,7 @@ export class TargetChecks {
         signal.throwIfAborted();
         if (error instanceof NodeCallError && error.failure.kind === 'STATUS') session = newSession();
         const why = messageOf(error);
-        if (!hasWarned) log.warn({ event: 'target_check_failed', identity, why }, failureMessage);
-        hasWarned = true;
+        records.update(identity, (current) => targetCheckFailed(current, why));
         return { why, isTransient: true };
       }
     };

@@ -5,6 +5,7 @@ import { maxUnstoppedServices, type WithServiceProblems } from '../../../../shar
 import type { NodeGoneEvent, ProvisionedEvent, SightedNode } from '../../model/node-event.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import { serviceProblemsOf } from '../../model/service-problems.js';
+import { maxMessageLength } from './apply-to-run.js';
 import { type Change, configuredElsewhere, gone, idleState, withChange } from './record-change.js';
 import { storableText } from './storable-text.js';
 
@@ -98,11 +99,19 @@ export function markedUnchecked({ confirmed }: NodeRecord): Change {
   return { confirmed: { ...confirmed, isUnchecked: true } };
 }
 
+export function targetCheckFailed({ confirmed }: NodeRecord, why: string): Change {
+  const checkFailure = storableText(why, maxMessageLength);
+  if (!confirmed?.isUnchecked || confirmed.checkFailure === checkFailure) return undefined;
+  return { confirmed: { ...confirmed, checkFailure } };
+}
+
 /** Stores a static target's answer, unless a newer confirmation has overtaken it. */
 export function targetChecked(record: NodeRecord, serviceProblems: ServiceProblems, logId: string): Change {
   const confirmed = problemsReported(record, serviceProblems)?.confirmed ?? record.confirmed;
   if (!confirmed?.isUnchecked) return undefined;
-  return { confirmed: { ...confirmed, isUnchecked: undefined, checkedUnder: logId } };
+  return {
+    confirmed: { ...confirmed, isUnchecked: undefined, checkFailure: undefined, checkedUnder: logId },
+  };
 }
 
 /** Stores the details of a host that the fleet is about to release. */

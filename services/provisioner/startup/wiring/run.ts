@@ -58,7 +58,6 @@ export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, la
     fences,
     clock,
     random,
-    log,
   });
   const helperOptions: SiteHelperOptions | undefined = config.helper && {
     command: config.helper,

@@ -209,6 +209,7 @@ export function createSiteWatch(
     lacksRevision: () => profiles?.current.whyNone !== undefined,
     areProfilesInvalid: () => Boolean(profiles?.status.problem),
     isPaused,
+    logId: () => logIdOf(base),
     clock,
   });
 }

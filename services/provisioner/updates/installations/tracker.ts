@@ -22,6 +22,7 @@ import {
 import type { EventSink } from '../../model/event.js';
 import type { SightedNode } from '../../model/node-event.js';
 import { installedRun, isOpen, lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
+import { logMarkOf } from '../../model/restored.js';
 import type { Assessor } from './assessor.js';
 import type { Inspector } from './inspector.js';
 
@@ -70,7 +71,7 @@ export class InstallationTracker {
     const { records, logId, log } = this.#options;
     const { identity, bootId } = node;
     const { installation, installationDigest, factsDigest } = checkIn;
-    const ids = [logId(), bootId, runId].map((id) => id.slice(-8));
+    const ids = [logMarkOf(logId()), bootId.slice(-8), runId.slice(-8)];
     const key = [...ids, installationDigest, factsDigest, Number(installation !== undefined)].join();
     const record = records.get(identity);
     const isRepeat = record?.installation?.reportKey === key && installedRun(record) === runId;
@@ -133,7 +134,7 @@ export class InstallationTracker {
   }
 
   #apply(record: NodeRecord, stored: readonly Delivery[], report: Report): void {
-    const { records, clock } = this.#options;
+    const { records, logId, clock } = this.#options;
     const { runId, installationDigest, factsDigest } = report;
     const known = reportedFiles(record, runId);
     const installation = report.installation === undefined ? known : withAgentState(report.installation);
@@ -152,6 +153,8 @@ export class InstallationTracker {
     const superseded = supersededIds(stored, match.credentials, clock.now());
     // A check-in without details must not end the findings about the node's services.
     const { unstoppedServices } = installation ?? record.installation ?? {};
+    const awaitsInspection = lacksDetails || lacksFacts;
+    const repeatKey = awaitsInspection ? undefined : report.key;
     const change = installed(record, match, {
       runId,
       digest,
@@ -161,7 +164,8 @@ export class InstallationTracker {
       ...(installation?.earlierAttributes && { earlierAttributes: installation.earlierAttributes }),
       ...(unstoppedServices && { unstoppedServices }),
       ...(superseded.length > 0 && { superseded }),
-      ...(lacksDetails || lacksFacts ? { awaitsInspection: true } : { reportKey: report.key }),
+      ...(awaitsInspection && { awaitsInspection }),
+      reportKey: repeatKey ?? logMarkOf(logId()),
     });
     this.#announce(record, runId, match);
     records.update(record.identity, () => ({

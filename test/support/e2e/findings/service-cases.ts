@@ -6,7 +6,7 @@ import { freePorts } from '../../../../cli/demo/launch/ports.js';
 import { readOrEmpty } from '../../../../shared/files/text-file.js';
 import { routes } from '../node-keys/machine.js';
 import { eventually } from '../node-keys/program.js';
-import type { FindingCase } from './case.js';
+import type { FindingCase, Step } from './case.js';
 import type { Scene, SceneNode } from './scene.js';
 
 /** Returns a profile with the service `shop` and its file, and with an unrelated file. */
@@ -54,6 +54,9 @@ async function setTargets({ site }: Scene, targets: readonly string[]): Promise<
   await site.discovery.end('SIGTERM');
   await site.startDiscovery();
 }
+
+const reopen: Step = (_, { site, isPublishing }) =>
+  site.run('identity', 'open', ...(isPublishing ? ['--keep-revision'] : []));
 
 export const serviceCases: readonly FindingCase[] = [
   {
@@ -128,7 +131,22 @@ export const serviceCases: readonly FindingCase[] = [
       await restore(node.machine);
     },
     repair: (node) => node.start(),
-    finish: (_, { site, isPublishing }) =>
-      site.run('identity', 'open', ...(isPublishing ? ['--keep-revision'] : [])),
+    finish: reopen,
+  },
+  {
+    code: 'NOT_SEEN_SINCE_RESTORE',
+    ends: 'when the node checks in',
+    isExclusive: true,
+    cause: async (node, scene) => {
+      await node.provision();
+      const restore = await scene.backUp();
+      await node.machine.stop();
+      await restore(node.machine);
+      expect((await scene.site.cli('why', node.identity)).out).toMatch(
+        /has not checked in since a\s+restore/,
+      );
+    },
+    repair: (node) => node.start(),
+    finish: reopen,
   },
 ];
