@@ -160,7 +160,7 @@ ${caAdvice(site, newerCas)}
 If the certificates have expired or this host has a new name, run "slipway certs renew [--host NAME]".
 ${runtime === 'systemd' ? 'The units are installed. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
 ${list([...start, ...select, 'slipway status'])}
-A node is shown as it was in the backup until it reports, even if it has failed since.
+A node that reports is shown as in the backup until its next report, even if it has failed since.
 Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing. Repeat your changes since ${created}:
   approvals and retirements   slipway identity approve, retire and forget
   token revocations           slipway token revoke, also for limited tokens that were used since then

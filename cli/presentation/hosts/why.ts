@@ -34,7 +34,7 @@ const statesBeforeAttempt: readonly NodeState[] = [
   NodeState.REFUSED,
 ];
 
-/** These INFO findings explain why a change does not reach the node or its state may be old, so a more urgent one must not hide them. */
+/** A more urgent finding must not hide these INFO findings, which explain a missed change or a stale state. */
 const alwaysShown: readonly string[] = ['FROZEN', 'UPGRADE_IGNORED', 'NOT_SEEN_SINCE_RESTORE'];
 
 /** An attempt follows the end of these waits, unless another wait remains. */
@@ -69,8 +69,7 @@ export function explainNode(response: GetHostResponse, view: View): Explanation 
   const shown = record.findings.filter(
     (finding, index) =>
       index === 0 ||
-      alwaysShown.includes(finding.code) ||
-      (finding.severity !== 'INFO' && !finding.secondary),
+      (!finding.secondary && (finding.severity !== 'INFO' || alwaysShown.includes(finding.code))),
   );
   const [first, ...others] = shown;
   return {

@@ -224,8 +224,8 @@ export async function profileWithFailure(
 }
 
 /**
- * Returns true if the node's finding about a service can be the one that a rollout has left. After a later forced run, that
- * excludes only the finding of an update since the last provisioning, because a provisioning repeats every change's content.
+ * Returns true if the node's finding about a service can be the one that a rollout has left. After a later forced run, it
+ * returns false for the finding of an update since the last provisioning. A provisioning repeats every change's content.
  *
  * @param endedAt when the rollout ended
  */

@@ -25,7 +25,7 @@ export function notSeenSinceRestore({ record: { installation }, site: { logId } 
   const key = installation?.reportKey;
   if (key === undefined || logId === undefined || key.startsWith(logMarkOf(logId))) return undefined;
   return {
-    cause: 'has not checked in since a restore or a failover, so it may have failed without the site knowing',
+    cause: 'has not checked in since a restore or a failover, so its record may lack a later failure',
   };
 }
 

@@ -455,7 +455,7 @@ const table = {
     health: 'WELL',
     title: 'not seen since a restore or a failover',
     meaning:
-      "The health of an enrolled node is that of its restored record, which lacks any later failure. Ends at the node's next check-in",
+      "An enrolled node has not checked in since a restore or a failover. Its health is that of its record, which may lack a later failure. Ends at the node's next check-in",
     advice: "Wait for the node's next check-in, and check that its agent is running",
     follows: ['NOT_CHECKING_IN'],
     detect: machines.notSeenSinceRestore,

@@ -57,10 +57,11 @@ it('adds the later findings to those in the backup', async () => {
   const { node, record, takeOver } = harness({
     confirmed: { at: 0, runId: shop.runId, serviceProblems: [shop] },
   });
-  node.serviceProblems = [shop, db];
+  const later = [db, { ...shop, runId: db.runId, problem: 'NOT_RESTORED' }] as const;
+  node.serviceProblems = [shop, ...later];
   takeOver('second');
   await settle();
-  expect(serviceProblemsOf(record())).toEqual([shop, db]);
+  expect(serviceProblemsOf(record())).toEqual([shop, ...later]);
 });
 
 it("does not overtake an operator's command, and gets past the fence that one has left", async () => {

@@ -75,7 +75,7 @@ export class TargetChecks {
         return undefined;
       } catch (error) {
         signal.throwIfAborted();
-        if (error instanceof NodeCallError && error.failure.kind === 'STATUS') session = newSession();
+        if (isRefusal(error)) session = newSession();
         const why = messageOf(error);
         records.update(identity, (current) => targetCheckFailed(current, why));
         return { why, isTransient: true };
@@ -110,4 +110,9 @@ export class TargetChecks {
       agent.close();
     }
   }
+}
+
+/** Returns true if the node itself has refused the call, for example because of its fence or its proof. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof NodeCallError && error.failure.kind === 'STATUS' && error.failure.reason !== '';
 }

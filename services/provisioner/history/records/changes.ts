@@ -89,7 +89,10 @@ export function reportedConfigured(record: NodeRecord, { node, runId }: Provisio
 export function problemsReported(record: NodeRecord, reported: ServiceProblems): Change {
   if (reported === undefined || record.confirmed === undefined) return undefined;
   const open = serviceProblemsOf(record);
-  const added = reported.filter(({ name }) => !open.some((known) => known.name === name));
+  const added = reported.filter(
+    ({ name, problem = 'NOT_STOPPED' }) =>
+      !open.some((known) => known.name === name && known.problem === problem),
+  );
   const serviceProblems = [...open, ...added].slice(0, maxServiceProblems);
   return { confirmed: { ...record.confirmed, serviceProblems } };
 }
