@@ -224,8 +224,9 @@ export async function profileWithFailure(
 }
 
 /**
- * Returns true if the node's finding about a service can be the one that a rollout has left. After a later forced run, it
- * returns false for the finding of an update since the last provisioning. A provisioning repeats every change's content.
+ * Returns true if the node's finding about a service still counts against a rollout that has left one. A later forced run
+ * clears the rollout's finding, and a new finding from an update counts against that update's change. A provisioning belongs
+ * to no change and sends all content again, so any finding that dates from the last one, or from before it, counts.
  *
  * @param endedAt when the rollout ended
  */

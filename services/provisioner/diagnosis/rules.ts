@@ -30,7 +30,7 @@ export interface Rule {
   readonly follows?: readonly string[];
   /** True if no update of the node can succeed while it lasts. */
   readonly blocksUpdates?: true;
-  /** True if a plan does not list the finding, because it is the node's result or only says how recent that result is. */
+  /** True if a plan omits the finding from its list, usually because it shows the finding as the node's result. */
   readonly isPlanResult?: true;
   /** True if the rule also applies to nodes that are not confirmed. */
   readonly inAnyState?: true;
@@ -458,6 +458,7 @@ const table = {
       "An enrolled node has not checked in since a restore or a failover. Its health is that of its record, which may lack a later failure. Ends at the node's next check-in",
     advice: "Wait for the node's next check-in, and check that its agent is running",
     follows: ['NOT_CHECKING_IN'],
+    // A restored site must return the same plans as its original.
     isPlanResult: true,
     detect: machines.notSeenSinceRestore,
   },

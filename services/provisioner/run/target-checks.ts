@@ -64,7 +64,7 @@ export class TargetChecks {
   #taskFor(identity: Identity): NodeTask {
     const { records, logId, tokens, fences } = this.#options;
     const newSession = () => new Session(newRunId(), fences.next(), tokens());
-    // A fence for each attempt could overtake that of an operator's command, which would then fail.
+    // Attempts share a fence, because a newer one would make the node refuse an operator's concurrent command.
     let session = newSession();
     const attempt = async (signal: AbortSignal): Promise<TaskFailure | undefined> => {
       const record = records.get(identity);
@@ -103,7 +103,7 @@ export class TargetChecks {
       if (found.identity !== identity || found.isRebinding)
         throw new Error(`another machine answers at ${address}`);
       if (found.provisioning) throw new Error('the node is in provisioning mode');
-      // The node would store an enrolment, and the store's can be older than its own.
+      // Send no enrolment: the agent would save it, and the restored one can be out of date.
       const { enrolment: _, ...callee } = found;
       return await getRunStatus(agent, session, callee, { timeoutMs: rpcTimeoutMs, signal });
     } finally {

@@ -1,5 +1,5 @@
-// Computes the changes to a record that no provisioning event describes: sightings and restarts of the
-// provisioner. All functions are pure.
+// Computes the changes to a record that no provisioning event describes: sightings, checks of static targets and
+// restarts of the provisioner. All functions are pure.
 
 import { maxUnstoppedServices, type WithServiceProblems } from '../../../../shared/model/installation.js';
 import type { NodeGoneEvent, ProvisionedEvent, SightedNode } from '../../model/node-event.js';
@@ -97,11 +97,13 @@ export function problemsReported(record: NodeRecord, reported: ServiceProblems):
   return { confirmed: { ...record.confirmed, serviceProblems } };
 }
 
+/** Marks a static target's record as possibly out of date, until {@link targetChecked}. */
 export function markedUnchecked({ confirmed }: NodeRecord): Change {
   if (confirmed === undefined || confirmed.isUnchecked) return undefined;
   return { confirmed: { ...confirmed, isUnchecked: true } };
 }
 
+/** Stores why the call to an unchecked target failed. The same failure again causes no write. */
 export function targetCheckFailed({ confirmed }: NodeRecord, why: string): Change {
   const checkFailure = storableText(why, maxMessageLength);
   if (!confirmed?.isUnchecked || confirmed.checkFailure === checkFailure) return undefined;
