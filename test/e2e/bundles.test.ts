@@ -61,8 +61,8 @@ function builtFiles(folder: string, extension: string): string[] {
 }
 
 test('lmdb is the only package that a bundle loads from node_modules', () => {
-  // These are in try blocks or unused features of pg and systeminformation, and are not installed.
-  const optional = ['pg-native', 'osx-temperature-sensor', 'macos-temperature-sensor'];
+  // An unused feature of pg loads this package, which is not installed.
+  const optional = ['pg-native'];
   // Minified code has no space before the name. The last alternative is a call of createRequire().
   const load = /(?:\bfrom|\bimport\(?|require\d*\(|\.href\n?\)\n?\()\n?"([@a-z][\w@/.:-]*)"/g;
   const names = builtFiles('bundles', '.js')

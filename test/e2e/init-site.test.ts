@@ -58,7 +58,10 @@ test('the three commands confirm this machine and write only the site and its co
   );
 
   const { identity, inventory } = JSON.parse(readFileSync(join(site, 'input.json'), 'utf8'));
-  expect(JSON.parse(inventory).facts.kernel.release).toBe(release());
+  expect(JSON.parse(inventory).facts).toMatchObject({
+    kernel: { release: release() },
+    cpu: { cores: expect.any(Number) },
+  });
   expect(readFileSync(join(site, 'node/hello.txt'), 'utf8')).toBe(
     `${identity} was provisioned by Slipway.\n`,
   );

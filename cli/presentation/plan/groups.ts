@@ -92,14 +92,7 @@ export function planWarning(
 const failingResults: readonly PlanResult[] = [PlanResult.FAILED, PlanResult.DEFERRED];
 
 type PathChange =
-  | 'added'
-  | 'changed'
-  | 'reset'
-  | 'removed'
-  | 'restored'
-  | 'left in place'
-  | 'dropped'
-  | 'refused';
+  'added' | 'changed' | 'reset' | 'removed' | 'restored' | 'left in place' | 'dropped' | 'refused';
 
 /** Returns each path of a node's plan, with what happens to it. */
 export function pathChanges({

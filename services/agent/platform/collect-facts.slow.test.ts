@@ -28,6 +28,36 @@ test('a name lookup that hangs costs only the fqdn', { timeout: 30_000 }, () => 
   expect(names).not.toContain('fqdn');
 });
 
+test('reports the disks that lsblk lists, without the padding of a model', () => {
+  const devices = [
+    'NAME="sda" TYPE="disk" SIZE="4000787030016" ROTA="1" SERIAL="Z1" MODEL="Virtual\\x20Disk    "',
+    'NAME="sda1" TYPE="part" SIZE="1048576" ROTA="1" SERIAL="" MODEL=""',
+    'NAME="vda" TYPE="disk" SIZE="1024" ROTA="0"',
+  ];
+  expect(collect('lsblk', `cat <<'END'\n${devices.join('\n')}\nEND`)).toContainEqual({
+    disks: [
+      { name: 'sda', size_bytes: 4_000_787_030_016, type: 'HDD', model: 'Virtual Disk', serial_number: 'Z1' },
+      { name: 'vda', size_bytes: 1024, type: 'SSD' },
+    ],
+  });
+});
+
+test("reports the firmware's identifiers, without its placeholders", () => {
+  const fields = [
+    'Manufacturer: Dell Inc.',
+    'Serial Number: 7XK2Q93',
+    'UUID: 4C4C4544-0058-4B10-8032-B7C04F513933',
+  ];
+  const dmiOf = (lines: string[]) =>
+    collect('dmidecode', `printf '\\t%s\\n' '${lines.join("' '")}'`).find((line) => line.dmi).dmi;
+  expect(dmiOf(fields)).toMatchObject({
+    vendor: 'Dell Inc.',
+    serial_number: '7XK2Q93',
+    uuid: '4c4c4544-0058-4b10-8032-b7c04f513933',
+  });
+  expect(dmiOf(['Serial Number: Not Specified'])).not.toHaveProperty('serial_number');
+});
+
 test.runIf(hasNamespaces).each([
   ['with', 'unused', ['192.0.2.7/24']],
   ['without', 'ip', []],

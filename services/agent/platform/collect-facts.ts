@@ -4,6 +4,9 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { writeSync } from 'node:fs';
 import * as os from 'node:os';
+import { blockDevices } from 'systeminformation/linux/block-devices';
+import { cpu } from 'systeminformation/linux/cpu';
+import { system } from 'systeminformation/linux/system';
 import { ignoreReloadSignals } from '../../../shared/process/early-signals.js';
 import { readMachineId } from './machine-id.js';
 import { readInterfaces } from './network-facts.js';
@@ -46,10 +49,8 @@ execFile('hostname', ['-f'], { timeout: lookupTimeoutMs }, (error, stdout) => {
 
 await print(() => ({ network: { interfaces: readInterfaces() } }));
 
-const { default: system } = await import('systeminformation');
-
 await print(async () => {
-  const { manufacturer, model, serial, uuid, virtual, virtualHost } = await system.system();
+  const { manufacturer, model, serial, uuid, virtual, virtualHost } = await system();
   return {
     dmi: { vendor: manufacturer, product: model, serial_number: serial, uuid },
     virtualization: { virtual, type: virtualHost?.toLowerCase() },
@@ -57,19 +58,20 @@ await print(async () => {
 });
 
 await print(async () => ({
-  disks: (await system.blockDevices())
+  disks: (await blockDevices())
     .filter(({ type }) => type === 'disk')
     .map(({ name, size, physical, model, serial }) => ({
       name,
       size_bytes: Number(size),
       type: physical,
-      model,
+      // Some versions of lsblk pad the model with spaces.
+      model: model?.trim(),
       serial_number: serial,
     })),
 }));
 
 await print(async () => {
-  const { manufacturer, physicalCores, processors } = await system.cpu();
+  const { manufacturer, physicalCores, processors } = await cpu();
   return { cpu: { vendor: manufacturer, cores: physicalCores, sockets: processors } };
 });
 

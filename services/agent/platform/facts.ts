@@ -29,7 +29,7 @@ export async function readFactsJson(
 
 /**
  * Runs a collector that prints one JSON object per line, and merges the lines that arrive in time. It is a
- * separate process because systeminformation blocks on commands, which a timer could not interrupt.
+ * separate process because a command or a read of a device can block, and a timer could not interrupt it.
  */
 export function collectFacts(
   [program, ...args]: readonly [string, ...string[]],

@@ -56,14 +56,7 @@ export interface Retirement {
 }
 
 export type BindingChange =
-  | 'ENROLLED'
-  | 'ADOPTED'
-  | 'REBOUND'
-  | 'APPROVED'
-  | 'REBIND_ALLOWED'
-  | 'RETIRED'
-  | 'FORGOTTEN'
-  | 'WITHDRAWN';
+  'ENROLLED' | 'ADOPTED' | 'REBOUND' | 'APPROVED' | 'REBIND_ALLOWED' | 'RETIRED' | 'FORGOTTEN' | 'WITHDRAWN';
 
 /** A machine that uses a name. */
 export interface Machine {

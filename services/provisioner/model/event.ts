@@ -39,13 +39,7 @@ export type QueueCause = 'ADMITTED' | 'NEW_BOOT' | 'RETRIED' | 'CANCELLED' | 'SU
 
 /** Why a host was released. */
 export type ReleaseCause =
-  | 'HOLD_OVER'
-  | 'RUN_FINISHED'
-  | 'GONE'
-  | 'CONFIGURED'
-  | 'NOT_SIGHTED'
-  | 'QUEUE_FULL'
-  | 'OPERATOR';
+  'HOLD_OVER' | 'RUN_FINISHED' | 'GONE' | 'CONFIGURED' | 'NOT_SIGHTED' | 'QUEUE_FULL' | 'OPERATOR';
 
 /** A host's state after its run. */
 export type NextState = 'QUEUED' | 'HELD' | 'BACKING_OFF' | 'RELEASED';

@@ -97,9 +97,7 @@ interface ConfigurationRefusal {
 const maxMessageBytes = 2_048;
 
 export type DecisionFailure =
-  | CredentialsRefusal['reason']
-  | ConfigurationRefusal['reason']
-  | IssueFailure['reason'];
+  CredentialsRefusal['reason'] | ConfigurationRefusal['reason'] | IssueFailure['reason'];
 
 /** Decides the next action. Checks run in step order, and the first failure wins. */
 export function decide(reply: HelperReply, context: DecisionContext): Decision {

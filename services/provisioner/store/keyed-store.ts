@@ -57,8 +57,7 @@ export interface PutOptions {
 
 /** `CONFLICT` takes precedence over `EXHAUSTED`. Neither changes anything. */
 export type PutResult =
-  | { readonly status: 'OK'; readonly version: string }
-  | { readonly status: 'CONFLICT' | 'EXHAUSTED' };
+  { readonly status: 'OK'; readonly version: string } | { readonly status: 'CONFLICT' | 'EXHAUSTED' };
 
 /**
  * A space is a separate set of keys. Writes resolve only when they are durable, and reads see only durable writes.

@@ -10,14 +10,7 @@ import type { ManagedSettings } from './managed-settings.js';
 
 /** The stage that a run has reached on the node. A run without a record is at stage NONE. */
 export type RecordedStage =
-  | 'KEYED'
-  | 'CONFIGURED'
-  | 'RESTARTING'
-  | 'UPGRADING'
-  | 'UPGRADED'
-  | 'STOPPING'
-  | 'CONFIRMED'
-  | 'FAILED';
+  'KEYED' | 'CONFIGURED' | 'RESTARTING' | 'UPGRADING' | 'UPGRADED' | 'STOPPING' | 'CONFIRMED' | 'FAILED';
 
 export interface RunRecord {
   readonly runId: RunId;

@@ -193,8 +193,7 @@ test('an invalid manifest is an error and is not treated as a new node', async (
 });
 
 type Step =
-  | { readonly kind: 'configure'; readonly version: number }
-  | { readonly kind: 'withdraw' | 'start' };
+  { readonly kind: 'configure'; readonly version: number } | { readonly kind: 'withdraw' | 'start' };
 
 /** Returns the version that the node has if it starts after this step. */
 function outcome(before: number | undefined, step: Step): number | undefined {
