@@ -120,8 +120,9 @@ test('confirms every node once, and a roaming subscriber receives exactly the st
   expect(subscriber.gaps.map(({ first }) => String(first))).toEqual(gaps.map(({ sequence }) => sequence));
   expect([subscriber.logIds.size, subscriber.sources.size]).toEqual([1, 3]);
 
-  const recordStates = () => site.sql<{ state: string }>('select distinct state from $schema.node_records');
-  await expect.poll(recordStates).toEqual([{ state: 'CONFIRMED' }]);
+  await expect
+    .poll(() => site.sql("select record from $schema.node_records where state <> 'CONFIRMED'"))
+    .toEqual([]);
   process.stdout.write(
     `${states.size} nodes, ${stored.length} events; ${repeated.length} nodes were configured again after a kill or freeze\n`,
   );
