@@ -1,9 +1,7 @@
 // Tests members that start or stop while the database is unusable, and how a member handles its password.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { EventType } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import {
@@ -14,18 +12,11 @@ import {
   startDiscovery,
   startNodes,
 } from '../integration/provisioner-support.js';
-import { listenAnywhere } from '../support/e2e/listen.js';
+import { freePort } from '../support/free-ports.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 import { follow, startMember } from '../support/postgres/members.js';
 
 const postgres = sharedPostgres();
-
-async function freePort(): Promise<number> {
-  const listener = createServer();
-  const port = await listenAnywhere(listener, '127.0.0.1');
-  await promisify(listener.close).call(listener);
-  return port;
-}
 
 it('waits for a database that is down at start, and says so in its readiness and metrics', async () => {
   const { url } = await postgres().createDatabase();

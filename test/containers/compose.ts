@@ -66,6 +66,28 @@ function outputOf([program = '', ...args]: readonly string[]): string | undefine
   return status === 0 ? stdout.trim() : undefined;
 }
 
+/**
+ * Adds a step after `slipway init --compose` that publishes the site on free ports.
+ *
+ * @param site the site's directory, as the script names it
+ * @param config the directory that XDG_CONFIG_HOME names
+ */
+export async function onFreePorts(script: string, site: string, config: string) {
+  const ports = await reservePorts(['7410', '7411', '7412', '7420', '7421']);
+  const edits = (edit: (from: string, to: number) => string) =>
+    Object.entries(ports)
+      .map(([from, to]) => edit(from, to))
+      .join('; ');
+  const published = edits((from, to) => `/^ *- /s/${from}:${from}"/${to}:${from}"/`);
+  const dialled = edits((from, to) => `/^listen\\|"discovery:/!s/:${from}"/:${to}"/`);
+  const step = [
+    `sed -i '${published}' ${site}/docker-compose.yml`,
+    `sed -i '${dialled}' ${site}/agent.yaml ${site}/provisioner/provisioner.yaml ${config}/slipway/contexts/*.json`,
+  ].join(' && ');
+  const moved = script.replace(/^slipway init .*?(?=( &&)?$)/m, (init) => `${init} && ${step}`);
+  return { script: moved, ports };
+}
+
 export class ComposeProject {
   readonly #command: readonly string[];
   readonly #name: string;

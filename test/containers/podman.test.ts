@@ -10,7 +10,7 @@ import { docker } from '../machine/container.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
 import { MovableClock } from '../support/movable-clock.js';
 import { boot } from './agent.js';
-import { hasDocker } from './compose.js';
+import { hasDocker, onFreePorts } from './compose.js';
 import { block } from './guide.js';
 import { canRunRootless, type RootlessUser, rootlessUser } from './rootless-user.js';
 
@@ -38,9 +38,8 @@ test.skipIf(!hasDocker || !canRunRootless)(
     await loadImages(user);
     cpSync(join(projectRoot(), 'deploy/compose/slipway'), join(home, 'deploy/compose/slipway'));
 
-    const output = await run(
-      block('deploy', 'podman compose up').replace('provisioner.example.net', 'localhost'),
-    );
+    const commands = block('deploy', 'podman compose up').replace('provisioner.example.net', 'localhost');
+    const output = await run((await onFreePorts(commands, '~/site', '~/.config')).script);
     expect(output).toMatch(/podman compose up -d.*Enrolment is open/s);
     expect(await run('find site ! -user "$USER"')).toBe('');
     const profile = { name: 'web', match: { identity: 'web-*' }, certificate: { directory: 'tls' } };

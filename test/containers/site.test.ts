@@ -1,5 +1,5 @@
 // Follows "Run two containers" in the README, the deploy guide and the backup guide, with their own commands and real agents.
-// Only the host name, the directories and the clock differ, and a container's exec stands in for ssh.
+// Only the host name, the ports, the directories and the clock differ, and a container's exec stands in for ssh.
 
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
@@ -15,13 +15,14 @@ import { productVersion } from '../../shared/telemetry/version.js';
 import { Container, docker } from '../machine/container.js';
 import { MovableClock } from '../support/movable-clock.js';
 import { boot } from './agent.js';
-import { describeWithCompose } from './compose.js';
+import { describeWithCompose, onFreePorts } from './compose.js';
 import { block } from './guide.js';
 
 const patiently = { timeout: 240_000, interval: 1_000 };
 
 const readme = block('README', '--compose');
 const releaseCommand = block('deploy', 'npm run package').trim();
+const readmeOnFreePorts = () => onFreePorts(readme, '/srv/site', '/srv/config');
 const name = 'web-2.example.net';
 
 function newHost(compose: string) {
@@ -98,7 +99,7 @@ test("the README's commands are those of the deploy guide", () => {
 
 describeWithCompose('a site in two containers', (command) => {
   test("gets its first node by the README's commands alone", { tags: 'extended' }, async () => {
-    await followReadme(newHost(command.join(' ')), readme);
+    await followReadme(newHost(command.join(' ')), (await readmeOnFreePorts()).script);
   });
 
   test('renews a node before and after its restore, and gives no name away without its volume', async () => {
@@ -118,7 +119,8 @@ describeWithCompose('a site in two containers', (command) => {
     const runtime = inspectRuntime(process.execPath);
     await buildPackages({ runtime, version: productVersion(), outputDirectory, formats: ['deb'] });
     await writeChecksums(outputDirectory);
-    await followReadme(host, readme.replace(releaseCommand, 'true'));
+    const { script, ports } = await readmeOnFreePorts();
+    await followReadme(host, script.replace(releaseCommand, 'true'));
 
     // Like ssh, the reader asks while the command still runs.
     const reader = 'read -r event; printf Password:; sleep 2; read -r line </dev/tty; echo got $line';
@@ -180,7 +182,7 @@ describeWithCompose('a site in two containers', (command) => {
     await inSite(block('deploy', 'slipway profiles check').replace(/^slipway profiles/m, `cd ${root}; $&`));
     const first = certificate();
     await run('slipway certs renew --host second.example.net');
-    for (const port of [7410, 7420]) {
+    for (const port of [ports[7410], ports[7420]]) {
       const presented = `openssl s_client -connect 127.0.0.1:${port} | openssl x509 -text`;
       await expect.poll(() => run(presented), patiently).toContain('second.example.net');
     }

@@ -1,4 +1,4 @@
-// Runs the commands that `slipway init` prints, as real processes on the default ports.
+// Runs the commands that `slipway init` prints, as real processes.
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,6 +10,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { builtFile } from '../../cli/demo/launch/programs.js';
 import { until } from '../../cli/demo/launch/until.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
+import { moveToFreePorts } from '../support/free-ports.js';
 
 test('the three commands confirm this machine and write only the site and its context', async () => {
   const root = testFolder();
@@ -26,8 +27,14 @@ test('the three commands confirm this machine and write only the site and its co
   const recordInput = '\nprintf %s "$input" >"$(dirname "$0")/input.json"\n';
   writeFileSync(helper, readFileSync(helper, 'utf8') + recordInput);
 
+  const services = ['discovery', 'provisioner', 'agent'];
+  await moveToFreePorts([
+    ...services.map((service) => join(site, `${service}.yaml`)),
+    join(elsewhere, '.config/slipway/contexts/Ann-s-first-site.json'),
+  ]);
+
   let log = '';
-  for (const service of ['discovery', 'provisioner', 'agent']) {
+  for (const service of services) {
     const child = spawn(
       process.execPath,
       [main, service, '--config', join(site, `${service}.yaml`)],

@@ -6,7 +6,8 @@ import { CallHomeClient } from '../../shared/agent/call-home/call-home-client.js
 import { CallHomeRegistry } from '../../shared/agent/call-home/call-home-registry.js';
 import { newBootId, parseIdentity } from '../../shared/model/identity.js';
 import { FakeClock } from '../support/fakes/fake-clock.js';
-import { freePort, startDiscovery } from './discovery-support.js';
+import { freePort } from '../support/free-ports.js';
+import { startDiscovery } from './discovery-support.js';
 
 /** Reports STARTUP and ends the boot at the given point. The node's clock stands still, so no timeout ends a wait. */
 async function endBoot(point: 'BEFORE_HELLO' | 'AFTER_HELLO', { crash = false } = {}) {

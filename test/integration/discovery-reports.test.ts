@@ -6,10 +6,10 @@ import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { NodeReport } from '../../shared/gen/slipway/discovery/v1/registry.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
+import { freePort } from '../support/free-ports.js';
 import {
   captureReport,
   discoveryClient,
-  freePort,
   Reporter,
   registryClient,
   startAgent,

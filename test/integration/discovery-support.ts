@@ -229,15 +229,6 @@ export async function startBlackHole(connected: () => void = () => {}): Promise<
   return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
-/** Returns an unused port. */
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise<void>((resolve) => server.close(() => resolve()));
-  return typeof address === 'object' && address !== null ? address.port : 0;
-}
-
 /** An open WatchNodes stream and its messages. */
 export class Watch {
   readonly received: WatchNodesResponse[] = [];

@@ -19,11 +19,11 @@ import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
 import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { makeAuthority } from '../support/certificates.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
+import { freePort } from '../support/free-ports.js';
 import { bootCertificate, Site, signed, TokenKey } from './discovery-site.js';
 import {
   captureReport,
   discoveryClient,
-  freePort,
   type NodeCredentials,
   Reporter,
   registryClient,

@@ -11,14 +11,8 @@ import { service as healthService } from 'grpc-health-check';
 import { describe, expect, it } from 'vitest';
 import type { ListNodesResponse } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { callUnary } from '../../shared/grpc/client/call.js';
-import {
-  discoveryClient,
-  freePort,
-  Reporter,
-  registryClient,
-  startDiscovery,
-  Watch,
-} from './discovery-support.js';
+import { freePort } from '../support/free-ports.js';
+import { discoveryClient, Reporter, registryClient, startDiscovery, Watch } from './discovery-support.js';
 
 /** Returns the grpc.health.v1 status of a service. */
 function healthOf(address: string, name: string): Promise<string> {

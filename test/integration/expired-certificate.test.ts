@@ -10,8 +10,9 @@ import { service as healthService } from 'grpc-health-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
+import { freePort } from '../support/free-ports.js';
 import { TlsFolder } from '../support/tls-folder.js';
-import { freePort, startDiscovery } from './discovery-support.js';
+import { startDiscovery } from './discovery-support.js';
 import { metric, Site } from './provisioner-support.js';
 import { ofService, TestSite } from './tls-support.js';
 

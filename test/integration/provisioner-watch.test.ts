@@ -7,6 +7,7 @@ import { Watch } from '../../services/provisioner/transport/sightings/watch.js';
 import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { FakeClock } from '../support/fakes/fake-clock.js';
 import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';
+import { freePort } from '../support/free-ports.js';
 import {
   isServing,
   metric,
@@ -181,9 +182,3 @@ it('a watch of a silent discovery service times out and closes its socket', asyn
   expect(await lost).toContain('10s');
   await closed;
 });
-
-async function freePort(): Promise<number> {
-  const holder = await startDiscovery();
-  holder.stop();
-  return holder.port;
-}

@@ -15,8 +15,9 @@ import { loggerTo } from '../../shared/telemetry/logger.js';
 import { certificateSha256 } from '../../shared/trust/report-envelope.js';
 import { makeAuthority } from '../support/certificates.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
+import { freePort } from '../support/free-ports.js';
 import { bootCertificate, Site, TokenKey } from './discovery-site.js';
-import { freePort, Reporter, registryClient, startDiscovery } from './discovery-support.js';
+import { Reporter, registryClient, startDiscovery } from './discovery-support.js';
 import { Site as ProvisionerSite } from './provisioner-support.js';
 
 const patience = { timeout: 60_000, interval: 100 };

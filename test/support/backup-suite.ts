@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto';
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
 import { siteFile } from '../../cli/site/layout.js';
 import { RevisionStore } from '../../services/provisioner/changes/revisions/revision-store.js';
 import { loadProvisionerConfig } from '../../services/provisioner/config.js';
@@ -14,6 +13,7 @@ import { systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { snapshot } from './directory-snapshot.js';
 import { slipway } from './fakes/fake-terminal.js';
+import { moveToFreePorts } from './free-ports.js';
 import { checkedInRecord } from './node-records.js';
 import { commit, times } from './store-suite.js';
 import { temporaryDirectory } from './temporary-directory.js';
@@ -30,14 +30,11 @@ export async function siteToBackUp(url?: string, initFlags: readonly string[] = 
     return out;
   };
   await ok('init', site, '--host', '127.0.0.1', ...initFlags);
-  const ports: Record<string, number> = await freePorts(['7410', '7412', '7420', '7430']);
-  for (const name of ['site/discovery', 'site/provisioner', 'site/agent']) {
-    const path = join(root, `${name}.yaml`);
-    const text = readFileSync(path, 'utf8').replace(/:(74[123][02])"/g, (_, port) => `:${ports[port]}"`);
-    writeFileSync(path, name === 'site/agent' ? text : `${text}monitor_port: 0\n`);
-  }
+  const port = await moveToFreePorts(
+    ['discovery', 'provisioner', 'agent'].map((name) => join(site, `${name}.yaml`)),
+  );
   if (url !== undefined) appendFileSync(join(site, 'provisioner.yaml'), `cluster: { url: "${url}" }\n`);
-  return { root, site, file, target, run, ok, address: `127.0.0.1:${ports[7420]}` };
+  return { root, site, file, target, run, ok, address: `127.0.0.1:${port}` };
 }
 
 /** Opens a site's stores as its provisioner does. */
