@@ -1,28 +1,20 @@
-// Tests every finding on the embedded store.
+// Tests every finding on a site whose profiles are files.
 
-import { describe } from 'vitest';
-import { allPartitions } from '../../services/provisioner/model/partition.js';
-import {
-  createRecordJournal,
-  openRecordJournal,
-} from '../../services/provisioner/store/local/record-journal.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import type { Store } from '../support/e2e/findings/scene.js';
-import { describeFindings } from '../support/e2e/findings/suite.js';
+import { describe, expect, test } from 'vitest';
+import { findingCodes } from '../../services/provisioner/diagnosis/rules.js';
+import { cases } from '../support/e2e/findings/cases.js';
+import { defineScenarios } from '../support/e2e/findings/scenarios.js';
+import { defineCases, sharedScene } from '../support/e2e/findings/suite.js';
 
-const store: Store = {
-  settings: {},
-  async dropInstallation(site, identity) {
-    const journal = await openRecordJournal(site.path('data'), silentLogger());
-    const { records, positions } = await journal.load(allPartitions);
-    await journal.close();
-    const edited = records.map((each) =>
-      each.identity === identity ? { ...each, installation: undefined } : each,
-    );
-    await createRecordJournal(site.path('data'), { records: edited, positions });
-  },
-};
+const scene = sharedScene({ isPublishing: false });
 
-describe('on a site with files', () => describeFindings(async () => store));
+test('the table has a case for every finding', () => {
+  expect(new Set(cases.map(({ code }) => code))).toEqual(new Set(findingCodes));
+});
 
-describe('on a publishing site', { tags: 'extended' }, () => describeFindings(async () => store, true));
+describe('of one node among others', { concurrent: true }, () => {
+  defineCases(scene, ({ isExclusive }) => !isExclusive);
+  describe('in a scenario', () => defineScenarios(scene));
+});
+
+describe('that need the whole site', () => defineCases(scene, ({ isExclusive }) => isExclusive === true));

@@ -366,12 +366,13 @@ export const cases: readonly FindingCase[] = [
     code: 'BEING_CHECKED',
     ends: 'when the node checks in',
     isExclusive: true,
-    cause: async (node, { site, store }) => {
+    cause: async (node, scene) => {
+      const { site } = scene;
       await node.provision();
       await node.machine.stop();
       await site.provisioner.end('SIGTERM');
       await site.discovery.end('SIGTERM');
-      await store.dropInstallation(site, node.identity);
+      await scene.dropInstallation(node.identity);
       await site.startDiscovery();
       await site.startProvisioner();
     },

@@ -4,6 +4,12 @@ import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
+import { allPartitions } from '../../../../services/provisioner/model/partition.js';
+import {
+  createRecordJournal,
+  openRecordJournal,
+} from '../../../../services/provisioner/store/local/record-journal.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { startUiProcess, type UiProcess } from '../../../browser/ui-process.js';
 import { MovableClock } from '../../movable-clock.js';
 import { temporaryDirectory } from '../../temporary-directory.js';
@@ -12,13 +18,6 @@ import { eventually } from '../node-keys/program.js';
 import { KeySite, type Settings } from '../node-keys/site.js';
 import { PackagedAgent } from '../packaged-agent.js';
 
-export interface Store {
-  /** The provisioner's settings that select it. */
-  readonly settings: Settings;
-  /** Removes the installation from a node's record, as a crash can. The provisioner is not running. */
-  dropInstallation(site: KeySite, identity: string): Promise<void>;
-}
-
 /** Longer than a test, so that no finding ends by a timeout while the views are read. */
 const longTimeout = '15m';
 
@@ -26,7 +25,6 @@ const secretsDirectory = 'secrets';
 
 export class Scene {
   readonly site: KeySite;
-  readonly store: Store;
   readonly isPublishing: boolean;
   dashboard!: UiProcess;
   /** How far the date of the services is ahead. */
@@ -35,24 +33,19 @@ export class Scene {
   readonly #clockDirectory = mkdtempSync(join(tmpdir(), 'slipway-clock-'));
   readonly #clock: MovableClock;
 
-  private constructor(site: KeySite, store: Store, isPublishing: boolean) {
+  private constructor(site: KeySite, isPublishing: boolean) {
     this.isPublishing = isPublishing;
     this.site = site;
-    this.store = store;
     this.#clock = new MovableClock(this.#clockDirectory);
     site.processEnv = this.#clock.env;
   }
 
-  static async start(store: Store, isPublishing: boolean): Promise<Scene> {
+  static async start(isPublishing: boolean): Promise<Scene> {
     const site = await KeySite.prepare(
-      {
-        ...store.settings,
-        helper: undefined,
-        confirm_timeout: longTimeout,
-      },
+      { helper: undefined, confirm_timeout: longTimeout },
       isPublishing ? ['--publish'] : [],
     );
-    const scene = new Scene(site, store, isPublishing);
+    const scene = new Scene(site, isPublishing);
     await site.startDiscovery();
     await site.startProvisioner();
     if (isPublishing) await scene.publish();
@@ -94,6 +87,18 @@ export class Scene {
     const archive = join(temporaryDirectory(), 'site.tar.gz');
     await site.run('backup', archive, '--site', site.directory);
     return (machine) => site.restore(archive, [machine]);
+  }
+
+  /** Removes the installation from a node's record, as a crash can. The provisioner must not be running. */
+  async dropInstallation(identity: string): Promise<void> {
+    const directory = this.site.path('data');
+    const journal = await openRecordJournal(directory, silentLogger());
+    const { records, positions } = await journal.load(allPartitions);
+    await journal.close();
+    const edited = records.map((each) =>
+      each.identity === identity ? { ...each, installation: undefined } : each,
+    );
+    await createRecordJournal(directory, { records: edited, positions });
   }
 
   async close(keep: boolean): Promise<void> {

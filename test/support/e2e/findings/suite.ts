@@ -1,53 +1,33 @@
 // Produces each finding on a real site, checks it in every view, follows its advice, and checks that it ends.
 
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { findingCodes } from '../../../../services/provisioner/diagnosis/rules.js';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { FindingCase } from './case.js';
 import { cases } from './cases.js';
-import { defineScenarios } from './scenarios.js';
-import { Scene, SceneNode, type Store } from './scene.js';
+import { Scene, SceneNode } from './scene.js';
 import { expectInEveryView } from './views.js';
 
 const polling = { timeout: 120_000, interval: 500 };
 
-export function describeFindings(createStore: () => Promise<Store>, isPublishing = false): void {
+/** Starts one site for the enclosing file. Call the result inside a test. */
+export function sharedScene({ isPublishing }: { readonly isPublishing: boolean }): () => Scene {
   let scene: Scene;
-  let hasFailed = false;
-
   beforeAll(async () => {
-    scene = await Scene.start(await createStore(), isPublishing);
+    scene = await Scene.start(isPublishing);
   });
+  // biome-ignore lint/correctness/noEmptyPattern: vitest requires the first argument to be destructured.
+  afterAll(({}, suite) => scene?.close(suite.tasks.some(({ result }) => result?.state === 'fail')));
+  return () => scene;
+}
 
-  afterAll(() => scene?.close(hasFailed));
-
-  const define = (each: FindingCase) =>
-    test(`${each.code} is in every view, and ends ${each.ends}`, async ({ onTestFailed, onTestFinished }) => {
-      const node = new SceneNode(scene, `n${cases.indexOf(each)}.example.net`);
-      onTestFailed(() => {
-        hasFailed = true;
-      });
+/** Defines a test for each selected case. */
+export function defineCases(currentScene: () => Scene, isSelected: (each: FindingCase) => boolean): void {
+  for (const each of cases.filter(isSelected)) {
+    test(`${each.code} is in every view, and ends ${each.ends}`, async ({ onTestFinished }) => {
+      const node = new SceneNode(currentScene(), `n${cases.indexOf(each)}.example.net`);
       onTestFinished(() => node.remove());
-      await check(scene, node, each);
+      await check(currentScene(), node, each);
     });
-
-  test('the table has a case for every finding', () => {
-    expect(new Set(cases.map(({ code }) => code))).toEqual(new Set(findingCodes));
-  });
-
-  // "apply" would also update the nodes of concurrent cases.
-  if (isPublishing) {
-    cases.forEach(define);
-    return;
   }
-
-  describe('of one node among others', { concurrent: true }, () => {
-    cases.filter(({ isExclusive }) => !isExclusive).forEach(define);
-    describe('in a scenario', { tags: 'extended' }, () => defineScenarios(() => scene));
-  });
-
-  describe('that need the whole site', { tags: 'extended' }, () => {
-    cases.filter(({ isExclusive }) => isExclusive).forEach(define);
-  });
 }
 
 async function check(scene: Scene, node: SceneNode, each: FindingCase): Promise<void> {
