@@ -1,4 +1,11 @@
-import { describeNodeKeys } from '../../support/e2e/node-keys/scenarios.js';
+import { describe } from 'vitest';
+import { nameScenarios } from '../../support/e2e/node-keys/name-scenarios.js';
+import { sharedScene } from '../../support/e2e/node-keys/shared-scene.js';
+import { migrationScenarios, outageScenarios } from '../../support/e2e/node-keys/site-scenarios.js';
 import { embeddedStore } from './embedded-store.js';
 
-describeNodeKeys('call-home', async () => embeddedStore);
+const scene = sharedScene('call-home', 'off', async () => embeddedStore);
+
+describe('a site that turns node keys on', () => migrationScenarios(scene));
+describe('a name', { concurrent: true }, () => nameScenarios(scene));
+describe('a site with node keys', () => outageScenarios(scene));

@@ -1,4 +1,10 @@
-import { describeNodeKeys } from '../../support/e2e/node-keys/scenarios.js';
+// The route decides which machine a call reaches, so these scenarios run with dialled nodes too.
+
+import { describe } from 'vitest';
+import { nameScenarios } from '../../support/e2e/node-keys/name-scenarios.js';
+import { sharedScene } from '../../support/e2e/node-keys/shared-scene.js';
 import { embeddedStore } from './embedded-store.js';
 
-describeNodeKeys('dialled', async () => embeddedStore);
+const scene = sharedScene('dialled', 'optional', async () => embeddedStore);
+
+describe('a name', { concurrent: true }, () => nameScenarios(scene));

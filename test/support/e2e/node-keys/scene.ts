@@ -1,6 +1,6 @@
 // What a scenario of node keys works with.
 
-import type { Machine, Route } from './machine.js';
+import type { Machine } from './machine.js';
 import type { Program } from './program.js';
 import type { KeySite, Settings } from './site.js';
 
@@ -17,7 +17,6 @@ export interface Scene {
   /** Available inside a test. */
   readonly site: KeySite;
   readonly store: Store;
-  readonly route: Route;
   prepare(identity: string, settings?: Settings): Promise<Machine>;
   /** Starts a machine with an empty disk and, by default, the site's unlimited token. */
   boot(identity: string, settings?: Settings): Promise<Machine>;

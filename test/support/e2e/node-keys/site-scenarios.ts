@@ -19,14 +19,13 @@ export function migrationScenarios(scene: Scene): void {
   let nodes: Machine[] = [];
 
   test('retires and forgets dead machines, and refuses limited tokens, while the setting is off', async () => {
-    const { site, route } = scene;
-    const streamless = route === 'call-home' && { call_home_keep_open: false };
+    const { site } = scene;
     const [dead, gone, limited, ...others] = await Promise.all([
       provisioned('old-dead'),
       provisioned('old-gone'),
       boot('limited', { jwt_file: await site.token('early', ['--uses', '1']) }),
       provisioned('old-live'),
-      provisioned('quiet', { ...streamless }),
+      provisioned('quiet', { call_home_keep_open: false }),
       provisioned('replaced'),
     ]);
     nodes = others;
@@ -39,8 +38,7 @@ export function migrationScenarios(scene: Scene): void {
     expect((await site.client.retire('old-dead')).binding?.state).toBe('RETIRED');
     await site.run('identity', 'forget', 'old-gone', 'limited');
     expect((await site.cli('identity', 'retire', 'mistyped')).code).not.toBe(0);
-    const selection = route === 'dialled' ? ['--all'] : ['--match', 'old-*'];
-    await site.run('restart', ...selection, '--yes');
+    await site.run('restart', '--match', 'old-*', '--yes');
     expect(await site.events('OPERATOR_COMMAND', 'old-live')).toHaveLength(1);
 
     // Discovery still retains the confirmations, and sends them to the new process.

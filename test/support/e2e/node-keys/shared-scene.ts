@@ -1,21 +1,19 @@
-// The scenarios of node keys, for one store and one route. They share a site, which starts with node_keys off.
+// Starts the site that a file's scenarios of node keys share, for one store and one route.
 
-import { afterAll, assert, beforeAll, describe } from 'vitest';
+import { afterAll, assert, beforeAll } from 'vitest';
 import { freePorts } from '../../../../cli/demo/launch/ports.js';
 import { createApp } from '../../../../services/mock-node/app.js';
 import { parseFlags } from '../../../../services/mock-node/config.js';
 import { Machine, type Route, routes } from './machine.js';
-import { nameScenarios } from './name-scenarios.js';
 import type { Scene, Store } from './scene.js';
 import { KeySite } from './site.js';
-import { migrationScenarios, outageScenarios } from './site-scenarios.js';
 
-/** @param nameTags tags for the scenarios of single names, which depend little on the store */
-export function describeNodeKeys(
+/** @param nodeKeys the setting `node_keys` at the start */
+export function sharedScene(
   route: Route,
+  nodeKeys: 'off' | 'optional',
   openStore: () => Promise<Store>,
-  nameTags: string[] = [],
-): void {
+): Scene {
   let site: KeySite;
   let store: Store;
   const prepare: Scene['prepare'] = (identity, settings = {}) =>
@@ -28,7 +26,6 @@ export function describeNodeKeys(
     get store() {
       return store;
     },
-    route,
     prepare,
     boot,
     async provisioned(identity, settings) {
@@ -48,14 +45,11 @@ export function describeNodeKeys(
 
   beforeAll(async () => {
     store = await openStore();
-    site = await KeySite.prepare({ node_keys: 'off', ...store.settings });
+    site = await KeySite.prepare({ node_keys: nodeKeys, ...store.settings });
     await site.startDiscovery();
     await site.startProvisioner();
   });
   // biome-ignore lint/correctness/noEmptyPattern: vitest requires the first argument to be destructured.
   afterAll(({}, suite) => site?.close(suite.tasks.some(({ result }) => result?.state === 'fail')));
-
-  describe('a site that turns node keys on', () => migrationScenarios(scene));
-  describe('a name', { concurrent: true, tags: nameTags }, () => nameScenarios(scene));
-  describe('a site with node keys', () => outageScenarios(scene));
+  return scene;
 }
