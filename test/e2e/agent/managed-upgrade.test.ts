@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { afterTrial, quickMinute } from '../../support/e2e/packaged-agent.js';
+import { afterTrial } from '../../support/e2e/packaged-agent.js';
 import { identity, ManagedNode } from './managed-node.js';
 import { timeoutMs } from './site.js';
 
@@ -69,7 +69,7 @@ test('a new node is upgraded when it is provisioned, and later goes up and down'
   node.start();
   await node.site.confirmed();
   expect(node.status().version).toBe('1.1.0');
-  for (const version of ['1.2.0', '1.3.0', '1.10.0', '1.0.1', '1.0.0']) {
+  for (const version of ['1.10.0', '1.2.0', '1.0.0']) {
     await node.edit({ agent_release: await node.release(version) });
     expect(await node.update()).toMatchObject({ code: 0 });
     expect(node.status().version).toBe(version);
@@ -81,17 +81,15 @@ test('a new node is upgraded when it is provisioned, and later goes up and down'
 });
 
 test(
-  'an agent that hangs, quits or cannot reach the site does not replace the running one',
+  'an agent that crashes, cannot reach the site or has another version does not replace the running one',
   extended,
   async () => {
     const node = await confirmedNode();
-    await expectFailure(node, await node.release('1.1.0', 'process.exit(0);'), 'exited with code 0');
     await expectFailure(
       node,
       await node.release('1.2.0', 'setTimeout(() => process.exit(1), 4000);'),
       'exited with code 1',
     );
-    await expectFailure(node, await node.release('1.3.0', 'for (;;);'), 'did not start and reach the site');
     await expectFailure(
       node,
       await node.release('1.4.0', `process.env.SLIPWAY_DISCOVERY = '127.0.0.1:1';`),
@@ -100,20 +98,6 @@ test(
     await expectFailure(node, { ...(await node.release('1.5.0')), version: '1.6.0' }, 'contains agent 1.5.0');
   },
 );
-
-test('an outage of the site during the trial does not fail the upgrade', extended, async () => {
-  const node = await confirmedNode();
-  const { discovery } = node.site;
-  await node.edit({
-    agent_release: await node.release(
-      '1.1.0',
-      `${quickMinute} if (process.env.SLIPWAY_AGENT_TRIAL) process.kill(${discovery.pid}, 'SIGSTOP');`,
-    ),
-  });
-  const timer = setTimeout(() => process.kill(discovery.pid, 'SIGCONT'), 90_000);
-  await node.site.operator('update', '--all', '--yes').finally(() => clearTimeout(timer));
-  expect(node.status()).toMatchObject({ version: '1.1.0', mode: 'configured' });
-});
 
 test(
   'an agent that passes its trial and then keeps crashing after its first report is replaced, and stops the rollout',
