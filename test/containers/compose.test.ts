@@ -9,7 +9,7 @@ import { ComposeProject, type ComposeService, dashboardPort, describeWithCompose
 const nodes = 5;
 const minute = 60_000;
 
-describeWithCompose('docker-compose.yml', (command) => {
+describeWithCompose('docker-compose.yml', 'newest', (command) => {
   const project = new ComposeProject(command, `slipway-test-${process.pid}`);
   const admin = (...args: string[]) => project.compose('exec', '-T', 'admin', ...args);
 

@@ -50,9 +50,17 @@ function findComposes(): Compose[] {
   return [...byVersion.values()].sort((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }));
 }
 
-/** Runs `define` in a suite for each version of Compose, or in a skipped one. The gate has only the newest. */
-export function describeWithCompose(title: string, define: (command: readonly string[]) => void): void {
-  const composes = findComposes();
+/**
+ * Runs `define` in a suite for each version of Compose, or in a skipped one. The gate has only the newest.
+ *
+ * @param versions `newest` if another test runs the same Compose file with every version
+ */
+export function describeWithCompose(
+  title: string,
+  versions: 'every' | 'newest',
+  define: (command: readonly string[]) => void,
+): void {
+  const composes = findComposes().slice(0, versions === 'newest' ? 1 : undefined);
   if (composes.length === 0) describe.skip(`${title}, without Docker and Compose`, () => define([]));
   for (const [index, { command, version }] of composes.entries()) {
     const tags = index === 0 ? [] : ['extended'];

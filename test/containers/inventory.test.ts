@@ -8,7 +8,7 @@ import { startProcess } from '../support/e2e/site-processes.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { describeWithCompose } from './compose.js';
 
-describeWithCompose('examples/inventory', (command) => {
+describeWithCompose('examples/inventory', 'every', (command) => {
   test('passes its own test', async () => {
     const cwd = join(temporaryDirectory(), 'inventory');
     cpSync(join(projectRoot(), 'examples/inventory'), cwd, { recursive: true });

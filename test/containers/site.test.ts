@@ -97,11 +97,13 @@ test("the README's commands are those of the deploy guide", () => {
     expect(readme).toContain(line.replace('provisioner.example.net', 'site.example.net'));
 });
 
-describeWithCompose('a site in two containers', (command) => {
-  test("gets its first node by the README's commands alone", { tags: 'extended' }, async () => {
+describeWithCompose('the README', 'newest', (command) => {
+  test('gives a site its first node with its commands alone', { tags: 'extended' }, async () => {
     await followReadme(newHost(command.join(' ')), (await readmeOnFreePorts()).script);
   });
+});
 
+describeWithCompose('a site in two containers', 'every', (command) => {
   test('renews a node before and after its restore, and gives no name away without its volume', async () => {
     const host = newHost(command.join(' '));
     const { root, run, inSite } = host;

@@ -17,7 +17,7 @@ function linesOf(text: string): string[] {
   return text.split('\n').flatMap((line) => line.trim() || []);
 }
 
-describeWithCompose('the manual of the trial site', (command) => {
+describeWithCompose('the manual of the trial site', 'every', (command) => {
   let clone: TrialClone;
 
   beforeAll(async () => {
