@@ -74,7 +74,8 @@ async function laterTypes(identity: string): Promise<string[]> {
 
 describe('a configured node', { concurrent: true }, () => {
   for (const [route, settings] of Object.entries(allRoutes)) {
-    test(`${route}: is changed only by an update that works`, async ({ expect }) => {
+    const tags = route === 'call-home' ? [] : ['extended'];
+    test(`${route}: is changed only by an update that works`, { tags }, async ({ expect }) => {
       const identity = `update.${route}`;
       const node = await provisioned(identity, settings);
       const before = node.credentials();
@@ -139,7 +140,9 @@ describe('a configured node', { concurrent: true }, () => {
     });
   }
 
-  test('does not receive the update of a rollout that was stopped while it was off', async ({ expect }) => {
+  test('does not receive the update of a rollout that was stopped while it was off', {
+    tags: 'extended',
+  }, async ({ expect }) => {
     const node = await provisioned('stopped.test', allRoutes['check-in']);
     await node.machine.stop();
     reply('stopped.test', 'second');
@@ -168,7 +171,9 @@ describe('a configured node', { concurrent: true }, () => {
   });
 });
 
-test('an update that a killed provisioner has sent is confirmed once, as an update', async ({ expect }) => {
+test('an update that a killed provisioner has sent is confirmed once, as an update', {
+  tags: 'extended',
+}, async ({ expect }) => {
   const node = await provisioned('restart.test', routes.dialled);
   reply('restart.test', 'second');
   writeFileSync(node.hold, '');
