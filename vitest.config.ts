@@ -63,8 +63,8 @@ export default defineConfig({
       project('integration', ['test/integration/**/*.test.ts'], { exclude: contractTests }),
       project('e2e', ['test/e2e/**/*.test.ts'], { exclude: [smokeTest] }),
       project('faults', ['test/faults/{processes,sites}/**/*.test.ts'], { testTimeout: 300_000 }),
-      project('fleets', ['test/fleets/**/*.test.ts'], { ...serial, testTimeout: 600_000 }),
-      project('cluster', ['test/cluster/**/*.test.ts'], { ...serial, testTimeout: 600_000 }),
+      project('fleets', ['test/fleets/**/*.test.ts'], { testTimeout: 600_000 }),
+      project('cluster', ['test/cluster/**/*.test.ts'], { testTimeout: 600_000 }),
       project('browser', ['test/browser/**/*.test.ts'], serial),
       project('package', ['test/package/**/*.test.ts'], {
         ...serial,

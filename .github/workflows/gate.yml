@@ -21,7 +21,7 @@ jobs:
   gate:
     runs-on: ubuntu-24.04
     # .ci/run has shorter timeouts of its own, which leave time to print the results.
-    timeout-minutes: 260
+    timeout-minutes: 200
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -30,7 +30,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          # The oldest supported release. The images and the agent packages in the tests have a newer one.
+          # The oldest supported release, for `npm test`. The other suites use the pinned one.
           node-version: 20
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:

@@ -27,3 +27,5 @@ jobs:
           node-version: ${{ matrix.node }}
       - run: npm ci
       - run: npm test
+      # The gate runs the programs only with the pinned Node.js.
+      - run: npm run demo

@@ -4,12 +4,13 @@
 //   --gate           Beyond the quick tier, run only the files in gate.txt, without their tests that are tagged "extended".
 //   --faults, --fleets, --browser, --cluster, --package, --containers, --machine
 //                    Also run these suites, which are slow or need Chromium or a container engine.
+//   --postgres DIR   Also run the cluster's main tests with the PostgreSQL whose programs are in DIR.
 //   --results FILE   Save the results in FILE. Parts that it already lists are counted but not run again.
 //   --only-new       Count only the parts that this invocation runs.
 //   --summary        Run nothing, and print the saved results.
 //   --record         If nothing failed, write the files' times to gate.txt. Use it with --gate.
 
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -32,6 +33,25 @@ function check(script: string): Part {
 /** A command that accepts vitest's options. Its tests are counted individually. */
 function suite(name: string, command: Command = ['vitest', 'run', '--project', name]): Part {
   return { name: `test:${name}`, run: () => runSuite(command, values.gate === true && name !== 'unit') };
+}
+
+/** These files use the most of PostgreSQL: its connections, the stores' SQL, dumps, standbys and crashes. */
+const mainClusterTests = [
+  'backup',
+  'connection',
+  'database',
+  'disruptions',
+  'event-log',
+  'keyed-store',
+  'node-records',
+  'ownership-store',
+].map((name) => `test/cluster/${name}.test.ts`);
+
+/** Runs the cluster's main tests with the PostgreSQL whose programs are in a directory. */
+function clusterWith(directory: string): Part {
+  const version = execFileSync(join(directory, 'postgres'), ['--version'], { encoding: 'utf8' });
+  const command = ['env', `POSTGRES_BIN=${directory}`, 'vitest', 'run', ...mainClusterTests] as const;
+  return suite(`cluster with PostgreSQL ${/\d\S*/.exec(version)}`, command);
 }
 
 type Command = readonly [program: string, ...args: string[]];
@@ -84,6 +104,7 @@ const { values } = parseArgs({
     gate: { type: 'boolean' },
     record: { type: 'boolean' },
     summary: { type: 'boolean' },
+    postgres: { type: 'string' },
     results: { type: 'string' },
     'only-new': { type: 'boolean' },
     ...Object.fromEntries(optionalSuites.map((name) => [name, { type: 'boolean' } as const])),
@@ -93,6 +114,7 @@ const parts = [
   ...quickParts,
   ...(values.quick ? [] : fullParts),
   ...optionalSuites.filter((name) => name in values).map((name) => suite(name)),
+  ...(values.postgres === undefined ? [] : [clusterWith(values.postgres)]),
 ];
 const results = runParts(values.summary ? [] : parts, {
   file: values.results,
