@@ -1,12 +1,13 @@
 import { expect, it, vi } from 'vitest';
 import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { identity } from '../../../../test/support/node-events.js';
+import { identity, provisionedEvent } from '../../../../test/support/node-events.js';
 import { sampleEvents } from '../../../../test/support/provisioning-events.js';
 import { allPartitions, partitionOf } from '../../model/partition.js';
 import { MemoryRecordStore } from '../../store/local/memory-record-store.js';
 import { StoreError } from '../../store/log-store.js';
 import type { RecordedEvent } from './apply-event.js';
+import { leftUnadmitted } from './changes.js';
 import { NodeRecords, type NodeRecordsOptions, type RecordedEventSource } from './node-records.js';
 import type { Change } from './record-change.js';
 
@@ -194,6 +195,52 @@ it("does not overwrite another owner's record with a write from before it lost t
   reconnect();
   await Promise.all([delayed, regained]);
   expect(await store.list({}, '', 10)).toMatchObject([{ state: 'CONFIRMED' }]);
+});
+
+it("does not overwrite another owner's record if the store recovers before the lease", async () => {
+  const { store, start } = setUp();
+  const hasLease = vi.fn(() => true);
+  const cutOff = await start({ isShared: true, hasLease });
+  cutOff.publish(a.HOST_QUEUED);
+  vi.spyOn(store, 'write').mockRejectedValueOnce(new StoreError('timeout'));
+  await cutOff.records.flush();
+  hasLease.mockReturnValue(false);
+  const other = await start({ isShared: true });
+  other.publish(a.RUN_STARTED, a.RUN_FINISHED, a.NODE_CONFIRMED);
+  await other.records.flush();
+  // The retry arrives after the other owner has released the partition, when no store rejects it.
+  await cutOff.records.flush();
+  hasLease.mockReturnValue(true);
+  await cutOff.records.restore(allPartitions);
+  // A takeover delivers the node's cached report again.
+  cutOff.records.update(identity('a'), (record) => leftUnadmitted(record, provisionedEvent('a', 2)));
+  expect(await cutOff.records.list({}, '', 10)).toMatchObject([{ state: 'CONFIRMED', reason: '' }]);
+});
+
+it('postpones a write if the lease lapses while its events are being committed', async () => {
+  const { clock, store, events, start } = setUp();
+  const hasLease = vi.fn(() => true);
+  const { records, publish } = await start({ clock, isShared: true, hasLease });
+  vi.spyOn(events, 'committed').mockImplementationOnce(async () => {
+    hasLease.mockReturnValue(false);
+  });
+  publish(a.HOST_QUEUED);
+  await records.flush();
+  expect(await store.count({})).toEqual([]);
+  expect(records.writeError).toBeDefined();
+  hasLease.mockReturnValue(true);
+  await clock.advance(5_000);
+  expect(await store.count({})).toMatchObject([{ count: 1 }]);
+  expect(records.writeError).toBeUndefined();
+});
+
+it('neither writes nor reports a failure when it is closed after its member has left', async () => {
+  const { store, start } = setUp();
+  const { records, publish } = await start({ isShared: true, hasLease: () => false });
+  publish(a.HOST_QUEUED);
+  await records.close();
+  expect(await store.count({})).toEqual([]);
+  expect(records.writeError).toBeUndefined();
 });
 
 const checkIn = { at: 1, trustedCas: ['ca'], caStatement: 1, intervalMs: 300_000 };

@@ -52,6 +52,8 @@ export interface NodeRecordsOptions {
   readonly maxCount: number;
   /** If true, restores and writes fail while the event log is unavailable, so that they are retried. */
   readonly isShared?: boolean;
+  /** In a cluster, returns false while another member may have newer records. Writes then fail and are retried. */
+  readonly hasLease?: () => boolean;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'error' | 'warn' | 'info'>;
 }
@@ -352,6 +354,13 @@ export class NodeRecords implements EventSink {
           // A single provisioner's log reports its own failure, and may stay unwritable for long.
           if (this.#options.isShared) throw error;
         });
+        // The store accepts any write to a partition that is between two owners. Without a lease, this member could
+        // replace a later owner's record there, with a position that keeps the replay from repairing it.
+        if (this.#options.hasLease?.() === false) {
+          // A member that has left the cluster has nothing to retry. The next owner replays its events.
+          if (this.#isClosed) return;
+          throw new StoreError('this member has no cluster lease');
+        }
         const owned = records.filter(({ identity }) => this.#records.has(identity));
         await store.write({
           records: owned,

@@ -118,6 +118,7 @@ export function createBase(
     events: dependencies.recordedEvents,
     maxCount: config.records.max_count,
     isShared: config.member !== undefined,
+    hasLease: () => dependencies.membership?.hasLease ?? true,
     clock,
     log,
   });
