@@ -139,6 +139,22 @@ it('repeats the same batch after a restart, although the log has grown', async (
   expect([second?.id, second?.body]).toEqual([first?.id, first?.body]);
 });
 
+it('repeats a whole batch after a restart, although the filter excludes events within it', async () => {
+  const { open, stores, receiver } = await setUp();
+  const settings = { outcomes: 'shut-down', batch: 10 };
+  const { webhook } = await deliver(stores, receiver, settings);
+  receiver.answer = () => undefined;
+  for (const outcome of ['SHUT_DOWN', 'PROVISIONED', 'SHUT_DOWN'] as const)
+    stores.events.publish(event('RUN_FINISHED', { outcome }));
+  await expect.poll(() => receiver.requests.length).toBe(1);
+  await webhook.close();
+  await stores.close();
+  receiver.answer = () => 204;
+  await deliver(await open(), receiver, settings);
+  await expect.poll(() => receiver.requests.length).toBe(2);
+  expect(receiver.requests.map(({ events }) => events.length)).toEqual([2, 2]);
+});
+
 it('keeps a batch within 1 MiB', async () => {
   const { stores, receiver } = await setUp();
   await deliver(stores, receiver, { batch: 1_000 });

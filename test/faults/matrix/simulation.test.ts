@@ -13,6 +13,17 @@ test('a node that boots is provisioned and confirmed', async () => {
   expect(await simulation.problems()).toEqual([]);
 });
 
+test('a node does not miss its confirmation while it waits for a long restart_splay', async () => {
+  const splayMs = 600_000;
+  const simulation = await Simulation.open({ settings: { restart_splay: splayMs } });
+  const node = simulation.addNode('n1.example.net');
+  node.start();
+  await simulation.advance(splayMs / 3);
+  expect(simulation.confirmed(node)).toBe(false);
+  await simulation.until(() => simulation.confirmed(node), splayMs);
+  expect(simulation.history.of(node.identity).lines).not.toContain('CONFIRMATION_MISSED');
+});
+
 test('a node is provisioned after a power cut during any of its disk operations', async () => {
   const changes = await countDiskOperations();
   expect(changes).toBeGreaterThan(10);

@@ -196,6 +196,17 @@ describe('the printed undo', () => {
     expect(await scene.admin.previewUndo(id)).toMatchObject({ failedOn: 'web1' });
   });
 
+  test('cannot itself be undone if it has failed on no node', async () => {
+    const scene = await Scene.open({ nodes });
+    await applyAndSettle(scene, { web: 'web 1' });
+    await applyAndSettle(scene, { web: 'web 2 is bad' }, { undoOnFailure });
+    const [undo] = (await scene.admin.history()).changes;
+    expect(undo).toMatchObject({ publication: 'NEW', undo: { isAutomatic: true } });
+    const { changes } = scene.simulation.provisioner?.publishing ?? expect.fail();
+    const proposal = changes.proposeUndo(undo?.id ?? '', new AbortController().signal);
+    await Promise.all([expect(proposal).rejects.toThrow('itself the undo'), scene.simulation.advance(1_000)]);
+  });
+
   test('goes back to a freeze only if its change has ended that freeze', async () => {
     const scene = await Scene.open({ nodes });
     await applyAndSettle(scene, { frozen: ['web1'] });

@@ -83,6 +83,15 @@ test('each certificate has its own key and schedule, and recovers after the node
   expect(await plan()).toMatchObject({ result: 'UNCHANGED' });
 });
 
+test('a certificate keeps its schedule if one with a longer lifetime is renewed alone', async () => {
+  const { node, after } = await open({ certificates: [short, long] });
+  expect(await after(14 * minuteMs)).toEqual([]);
+  await node.files.remove(`${node.directory}/helper-files/keys/long.key`);
+  expect(await after(6 * minuteMs)).toEqual(['long']);
+  // Two thirds of the short lifetime have now passed.
+  expect(await after(18 * minuteMs)).toEqual(['short']);
+});
+
 test('each confirmation describes the certificates that the node has at that time', async () => {
   const { simulation, site, node, after, update } = await open();
   const onDisk = () =>
