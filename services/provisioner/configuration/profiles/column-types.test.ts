@@ -50,6 +50,8 @@ test.each([
   ['{{ rows | where: "admin" | map: "identity" | join }}', 'other', 'n2'],
   ['{{ rows | where: "cores" | sort: "cores" | map: "cores" | json }}', 'n1', '[8,16]'],
   ['{{ rows | map: "cores" | compact | sum }}', 'n1', '24'],
+  // Later releases of liquidjs change these results, and so would change the files of existing profiles.
+  ['{{ ".5" | times: 100 }} {{ "1e3" | plus: 0 }}', 'n1', '50 1000'],
   ['{% for i in (1..data.cores) %}a{% endfor %}{% for i in (1..data.none) %}b{% endfor %}', 'n3', ''],
   ['{% assign x = "a" %}{% if x and not data.admin %}a{% endif %}', 'n1', 'a'],
   ['{% assign rows = "own" %}{% assign secrets = 1 %}{{ rows }}{{ secrets }}', 'n1', 'own1'],
