@@ -194,13 +194,14 @@ export async function createApp(
     .add('operators', async () => {
       if (server !== undefined) await provisioner.operatorDirectory?.syncBriefly();
     })
+    // A member that could not leave still has its lease, which this last write needs.
+    .add('node records', () => provisioner.records.close())
     .add('cluster', () => cluster.close())
     .add('subscribers', () => events.close())
     .add('monitor', () => monitor?.close())
     .add('candidates', () => publishing?.publisher.close())
     .add('profiles', () => profiles?.close())
     .add('credentials', () => trust.close())
-    .add('node records', () => provisioner.records.close())
     .add('event log', () => stores.close())
     .add('traces', () => tracer?.close());
   const stop = async () => {

@@ -220,7 +220,8 @@ it("does not overwrite another owner's record if the store recovers before the l
 it('postpones a write if the lease lapses while its events are being committed', async () => {
   const { clock, store, events, start } = setUp();
   const hasLease = vi.fn(() => true);
-  const { records, publish } = await start({ clock, isShared: true, hasLease });
+  const log = { error: vi.fn(), warn: vi.fn(), info: vi.fn() };
+  const { records, publish } = await start({ clock, log, isShared: true, hasLease });
   vi.spyOn(events, 'committed').mockImplementationOnce(async () => {
     hasLease.mockReturnValue(false);
   });
@@ -229,18 +230,10 @@ it('postpones a write if the lease lapses while its events are being committed',
   expect(await store.count({})).toEqual([]);
   expect(records.writeError).toBeDefined();
   hasLease.mockReturnValue(true);
-  await clock.advance(5_000);
+  await clock.advance(500);
   expect(await store.count({})).toMatchObject([{ count: 1 }]);
   expect(records.writeError).toBeUndefined();
-});
-
-it('neither writes nor reports a failure when it is closed after its member has left', async () => {
-  const { store, start } = setUp();
-  const { records, publish } = await start({ isShared: true, hasLease: () => false });
-  publish(a.HOST_QUEUED);
-  await records.close();
-  expect(await store.count({})).toEqual([]);
-  expect(records.writeError).toBeUndefined();
+  expect(log.error).not.toHaveBeenCalled();
 });
 
 const checkIn = { at: 1, trustedCas: ['ca'], caStatement: 1, intervalMs: 300_000 };

@@ -52,7 +52,7 @@ export interface NodeRecordsOptions {
   readonly maxCount: number;
   /** If true, restores and writes fail while the event log is unavailable, so that they are retried. */
   readonly isShared?: boolean;
-  /** In a cluster, returns false while another member may have newer records. Writes then fail and are retried. */
+  /** In a cluster, returns false while another member may have newer records. Writes are then postponed. */
   readonly hasLease?: () => boolean;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'error' | 'warn' | 'info'>;
@@ -357,9 +357,10 @@ export class NodeRecords implements EventSink {
         // The store accepts any write to a partition that is between two owners. Without a lease, this member could
         // replace a later owner's record there, with a position that keeps the replay from repairing it.
         if (this.#options.hasLease?.() === false) {
-          // A member that has left the cluster has nothing to retry. The next owner replays its events.
-          if (this.#isClosed) return;
-          throw new StoreError('this member has no cluster lease');
+          // The membership logs the lapse. If the member has left, the next owner replays its events.
+          this.#keepUnwritten(identities, touched, 'this member has no cluster lease');
+          this.#schedule(lingerMs);
+          return;
         }
         const owned = records.filter(({ identity }) => this.#records.has(identity));
         await store.write({
@@ -375,14 +376,18 @@ export class NodeRecords implements EventSink {
       }
       this.#writeError = undefined;
     } catch (error) {
-      this.#writeError = messageOf(error);
-      for (const identity of identities) this.#unwritten.add(identity);
-      // After a failure, it is unknown which version of a record the store has.
-      for (const { identity } of touched) this.#unwritten.add(identity);
+      this.#keepUnwritten(identities, touched, messageOf(error));
       this.#failed(error);
     }
     // Also prune while writes fail, because the limit bounds memory too.
     await this.#prune().catch((error: unknown) => this.#failed(error));
+  }
+
+  #keepUnwritten(identities: Iterable<Identity>, touched: readonly NodeRecord[], why: string): void {
+    this.#writeError = why;
+    for (const identity of identities) this.#unwritten.add(identity);
+    // After a failure, it is unknown which version of a record the store has.
+    for (const { identity } of touched) this.#unwritten.add(identity);
   }
 
   #isCheckpointDue({ sequence }: LogPosition): boolean {

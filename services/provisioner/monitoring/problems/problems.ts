@@ -141,12 +141,15 @@ function storeProblems({
   records,
   webhooks,
   database,
+  membership,
 }: ProblemSources): FoundProblem[] {
+  // Records wait for the lease, whose lapse is a problem of its own.
+  const recordError = membership?.suspendedReason === undefined && records.writeError;
   const stalled = webhooks?.all.map((each) => each.status()).find((each) => each.isStalled);
   const errors = [
     eventLog.status.failing && `the event log is not written: ${eventLog.status.error}`,
     storeProbe?.error,
-    records.writeError && `the node records are not written: ${records.writeError}`,
+    recordError && `the node records are not written: ${recordError}`,
     stalled && `webhooks are stalled: ${stalled.cursor.lastError}`,
   ];
   return problem('STORE_UNWRITABLE', database ? 'database' : 'data_dir', errors.filter(Boolean).join('; '));
