@@ -1,4 +1,5 @@
-// Defines the test files that the gate must always run, in the core section of gate.txt.
+// Defines the test files that the gate must always run, in the core section of gate.txt, and those that
+// also run with the newest PostgreSQL.
 
 /** Each pattern must match a whole path. A new file that matches one joins the core. */
 const patterns: Readonly<Record<string, readonly string[]>> = {
@@ -33,3 +34,15 @@ export function coreTopicOf(path: string): string | undefined {
   const matches = (pattern: string) => new RegExp(`^${pattern}\\.test\\.ts$`).test(path);
   return coreTopics.find((topic) => patterns[topic]?.some(matches));
 }
+
+/** These files use the most of PostgreSQL: its connections, the stores' SQL, dumps, standbys and crashes. */
+export const mainClusterTests: readonly string[] = [
+  'backup',
+  'connection',
+  'database',
+  'disruptions',
+  'event-log',
+  'keyed-store',
+  'node-records',
+  'ownership-store',
+].map((name) => `test/cluster/${name}.test.ts`);

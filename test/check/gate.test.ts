@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { coreTopicOf, coreTopics } from './core.js';
+import { coreTopicOf, coreTopics, mainClusterTests } from './core.js';
 import { budgetProblem, parseGate, readCore, readGate, withTimes } from './gate.js';
 
 const gateFiles = () => readGate().map(({ file }) => file);
@@ -10,6 +10,10 @@ test('each entry of the gate is one existing test file', () => {
   expect(gateFiles()).toContain('test/e2e/smoke.test.ts');
   expect(gateFiles().filter((path) => !path.endsWith('.test.ts') || !existsSync(path))).toEqual([]);
   expect(gateFiles().filter((path, index, all) => all.indexOf(path) !== index)).toEqual([]);
+});
+
+test("each of the cluster's main tests exists", () => {
+  expect(mainClusterTests.filter((path) => !existsSync(path))).toEqual([]);
 });
 
 test('the gate is within its budget', () => {

@@ -10,11 +10,12 @@
 //   --summary        Run nothing, and print the saved results.
 //   --record         If nothing failed, write the files' times to gate.txt. Use it with --gate.
 
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { mainClusterTests } from './core.js';
 import { countSuite, failed, listFailures, passed } from './counts.js';
 import { readFileTimes } from './file-times.js';
 import { budgetProblem, gatePath, readGate, withTimes } from './gate.js';
@@ -35,23 +36,10 @@ function suite(name: string, command: Command = ['vitest', 'run', '--project', n
   return { name: `test:${name}`, run: () => runSuite(command, values.gate === true && name !== 'unit') };
 }
 
-/** These files use the most of PostgreSQL: its connections, the stores' SQL, dumps, standbys and crashes. */
-const mainClusterTests = [
-  'backup',
-  'connection',
-  'database',
-  'disruptions',
-  'event-log',
-  'keyed-store',
-  'node-records',
-  'ownership-store',
-].map((name) => `test/cluster/${name}.test.ts`);
-
 /** Runs the cluster's main tests with the PostgreSQL whose programs are in a directory. */
 function clusterWith(directory: string): Part {
-  const version = execFileSync(join(directory, 'postgres'), ['--version'], { encoding: 'utf8' });
   const command = ['env', `POSTGRES_BIN=${directory}`, 'vitest', 'run', ...mainClusterTests] as const;
-  return suite(`cluster with PostgreSQL ${/\d\S*/.exec(version)}`, command);
+  return suite('cluster with another PostgreSQL', command);
 }
 
 type Command = readonly [program: string, ...args: string[]];

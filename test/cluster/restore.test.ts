@@ -63,6 +63,9 @@ async function renewAfterRestore({ expect, onTestFinished }: TestContext, mode: 
   if (mode === 'stopped') await startMembers(site, database.url);
   else await Promise.any(members.map((member) => member.logged(/event_log_replaced/)));
 
+  await expect
+    .poll(async () => (await site.record(absent.identity))?.findings.map(({ code }) => code))
+    .toContain('NOT_SEEN_SINCE_RESTORE');
   await Promise.all(
     nodes.map(async (node) => {
       const { tls, ssh } = node.certificates;

@@ -80,7 +80,11 @@ function outputOf([program = '', ...args]: readonly string[]): string | undefine
  * @param site the site's directory, as the script names it
  * @param config the directory that XDG_CONFIG_HOME names
  */
-export async function onFreePorts(script: string, site: string, config: string) {
+export async function onFreePorts(
+  script: string,
+  site: string,
+  config: string,
+): Promise<{ readonly script: string; readonly ports: Readonly<Record<string, number>> }> {
   const ports = await reservePorts(['7410', '7411', '7412', '7420', '7421']);
   const edits = (edit: (from: string, to: number) => string) =>
     Object.entries(ports)
@@ -93,6 +97,7 @@ export async function onFreePorts(script: string, site: string, config: string) 
     `sed -i '${dialled}' ${site}/agent.yaml ${site}/provisioner/provisioner.yaml ${config}/slipway/contexts/*.json`,
   ].join(' && ');
   const moved = script.replace(/^slipway init .*?(?=( &&)?$)/m, (init) => `${init} && ${step}`);
+  if (moved === script) throw new Error('the script has no line that starts with "slipway init"');
   return { script: moved, ports };
 }
 

@@ -2,7 +2,7 @@
 
 import { defineCases, sharedScene } from '../support/e2e/findings/suite.js';
 
-/** The other cases that need the whole site have the same repairs as on a site with files. */
+/** These cases need the whole site, and reopen it with other commands than a site with files does. */
 const afterRestore = ['RENEWAL_WAITING', 'TARGET_UNCHECKED', 'NOT_SEEN_SINCE_RESTORE'];
 
 // The cases run in turn, because "apply" would also update the nodes of concurrent ones.

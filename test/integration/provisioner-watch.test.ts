@@ -94,9 +94,8 @@ describe('the watch of a discovery service', () => {
   });
 
   it('determines readiness', async () => {
-    const [site, discovery] = [new Site(), await startDiscovery()];
-    const { port } = discovery;
-    discovery.stop();
+    const site = new Site();
+    const port = await freePort();
     const app = await site.start([`127.0.0.1:${port}`], { monitor_port: await freePort() });
     await site.line(({ msg }) => msg.startsWith('cannot watch'));
     expect(await readiness(app)).toMatch(new RegExp(`^503 .*127.0.0.1:${port}.*ECONNREFUSED`));

@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { freePorts } from '../../cli/demo/launch/ports.js';
 
-/** The services' monitor ports are not in the files that `slipway init` writes. */
+/** The ports that `slipway init` writes. */
 const defaultPorts = ['7410', '7412', '7420', '7430'] as const;
 
 /** Returns a port that stays unused until the caller listens on it. The kernel could reassign an ephemeral one. */
