@@ -41,10 +41,13 @@ class SigningFile {
 
   /** Writes a key that parses but cannot sign, because one of its primes is even. */
   corrupt(): void {
-    const jwk = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ format: 'jwk' });
-    const prime = Buffer.from(jwk.p ?? '', 'base64url');
-    const even = Buffer.concat([prime.subarray(0, -1), Buffer.of((prime.at(-1) ?? 0) & 0xfe)]);
-    const key = createPrivateKey({ key: { ...jwk, p: even.toString('base64url') }, format: 'jwk' });
+    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+    const prime = Buffer.from(privateKey.export({ format: 'jwk' }).p ?? '', 'base64url');
+    // Node.js 24 checks the primes of a JWK, but not those in DER.
+    const der = privateKey.export({ format: 'der', type: 'pkcs8' });
+    const last = der.indexOf(prime) + prime.length - 1;
+    der.writeUInt8(der.readUInt8(last) & 0xfe, last);
+    const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
     this.#put(key.export({ format: 'pem', type: 'pkcs8' }).toString());
   }
 
