@@ -64,10 +64,12 @@ test('a node reboots during the hook that renames it, and renews under its old n
   const key = await nodeKey();
   // Without the agent, nothing records the name before the reboot.
   const activate = 'kill -STOP $PPID; echo shop-b2 >/etc/hostname; sleep 300';
+  // Without a check, the interrupted hook would leave the finding SERVICE_UNVERIFIED.
+  const check = 'grep -qx shop-b2 /etc/hostname';
   await apply(
     {
       files: [{ path: '/etc/shop/id', content: 'b2' }],
-      services: { name: { paths: ['/etc/shop'], activate } },
+      services: { name: { paths: ['/etc/shop'], activate, check } },
     },
     '--detach',
   );
