@@ -37,6 +37,9 @@ export type OperatorConnection = { readonly provisioner: string } & (
 
 const readyWithinMs = 60_000;
 
+/** A swarm is ready when its last node has booted, and the provisioner already competes with it for the CPU. */
+const bootMsPerNode = 200;
+
 export class Stack {
   readonly directory: string;
   readonly ports: Ports;
@@ -164,12 +167,14 @@ export class Stack {
   }
 
   async #untilReady(started: ServiceProcess, signal: AbortSignal | undefined): Promise<void> {
+    const nodes = started.service === 'mock-node' ? this.#layout.options.nodes : 0;
+    const timeoutMs = readyWithinMs + nodes * bootMsPerNode;
     await until(
       () => {
         if (started.exit !== undefined) throw new ServiceEndedError(started);
         return isReady(this.#monitorPort(started.service));
       },
-      { what: `${started.service} ready (its log is ${started.logFile})`, timeoutMs: readyWithinMs, signal },
+      { what: `${started.service} ready (its log is ${started.logFile})`, timeoutMs, signal },
     );
   }
 
