@@ -19,9 +19,6 @@ const outageMs = 20_000;
 /** Some leases may expire, because one process simulates thousands of nodes and can send reports late. */
 const maxExpiredShare = 0.01;
 
-/** Some replies may take over a second, because the simulated nodes share the cores. */
-const maxLateShare = 0.02;
-
 test(`registers ${nodes} nodes that report at once, also after an outage, and keeps answering operators`, {
   timeout: 2 * timeoutMs + 120_000,
 }, async () => {
@@ -53,13 +50,12 @@ test(`registers ${nodes} nodes that report at once, also after an outage, and ke
   });
 });
 
-/** Expects all nodes to be known, and all status calls to succeed, nearly all of them promptly. */
+/** Expects all nodes to be known, and all status calls to succeed. The benchmark `overload` measures their latency. */
 function expectServed({ known, expired, probes }: Phase): void {
   expect(known).toBe(nodes);
   expect(expired).toBeLessThanOrEqual(Math.ceil(nodes * maxExpiredShare));
   for (const name of probeNames) {
-    const { failed, count, late } = probes[name];
-    expect({ name, failed }).toEqual({ name, failed: 0 });
-    expect(late, name).toBeLessThanOrEqual(Math.ceil(count * maxLateShare));
+    expect(probes[name].count, name).toBeGreaterThan(0);
+    expect(probes[name].failed, name).toBe(0);
   }
 }

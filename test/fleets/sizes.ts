@@ -7,7 +7,6 @@ export function size(
     | 'RECORDS_NODES'
     | 'FLEET_NODES'
     | 'FLEET_KILLS'
-    | 'FLEET_SUBSCRIBERS'
     | 'ROLLOUT_INSTANCES'
     | 'ROLLOUT_NODES',
   fallback: number,
