@@ -95,7 +95,7 @@ async function checkViews(
   );
 }
 
-/** Omits what only sightings and check-ins provide, and the times, which a takeover also changes. */
+/** Omits the direct changes, which no event describes, and the times, which a takeover also changes. */
 function loggedFields(record: NodeRecord, now: number) {
   const { address, bootId, configuredBoot, certificateSha256, source, discovery, version, labels, ...rest } =
     takenOver(record, now);
@@ -110,6 +110,7 @@ function loggedFields(record: NodeRecord, now: number) {
     assessment,
     becameCurrentAt,
     unannounced,
+    ignoredUpgrade,
     ...logged
   } = rest;
   return logged;
