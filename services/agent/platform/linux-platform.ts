@@ -40,7 +40,7 @@ import { productVersion } from '../../../shared/telemetry/version.js';
 import { Activation } from './activation.js';
 import { withInstalled } from './delivered-credentials.js';
 import { recordingNames, withoutFormerNames } from './delivered-names.js';
-import type { FactsSettings } from './facts.js';
+import type { FactsSettings, readFactsJson } from './facts.js';
 import { FactsWatch } from './facts-watch.js';
 import { describeFailure } from './failure-text.js';
 import { planFiles } from './file-plan.js';
@@ -87,6 +87,8 @@ export interface LinuxPlatformOptions {
   /** Default: asks systemd. */
   readonly isShuttingDown?: typeof isShuttingDown;
   readonly readUnits?: typeof readUnits;
+  /** Default: runs the collector. */
+  readonly readFactsJson?: typeof readFactsJson;
   /** Aborted when the agent is stopping. */
   readonly signal: AbortSignal;
   readonly clock: Clock;
@@ -111,7 +113,7 @@ export class LinuxPlatform implements Platform {
   constructor(options: LinuxPlatformOptions) {
     const { config, identity, env, clock, log } = options;
     this.#options = options;
-    this.#facts = new FactsWatch(config, clock);
+    this.#facts = new FactsWatch(config, clock, options.readFactsJson);
     const managedIdentity = options.management && identity;
     this.#hookOptions = {
       commands: config.hooks,

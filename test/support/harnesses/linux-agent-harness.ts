@@ -89,6 +89,8 @@ export class LinuxAgentHarness {
       signal: this.stopping.signal,
       clock,
       log,
+      // Each boot would otherwise start the collector and its commands, which takes longer than the test's own work.
+      readFactsJson: async () => '{}',
       ...this.platformOptions,
     });
     const ignore = () => {};
