@@ -194,7 +194,7 @@ export async function createApp(
     .add('operators', async () => {
       if (server !== undefined) await provisioner.operatorDirectory?.syncBriefly();
     })
-    // A member that could not leave still has its lease, which this last write needs.
+    // The next phase ends the lease, which a member with unfinished runs needs for this write.
     .add('node records', () => provisioner.records.close())
     .add('cluster', () => cluster.close())
     .add('subscribers', () => events.close())

@@ -41,10 +41,6 @@ vi.mock('../../shared/files/metadata.js', async (importOriginal) => ({
   ...(await importOriginal<object>()),
   copyMetadata: () => ({ hasSameAcl: true }),
 }));
-vi.mock('../../services/agent/platform/facts.js', async (importOriginal) => ({
-  ...(await importOriginal<object>()),
-  readFactsJson: async () => '{}',
-}));
 
 // The model's power cut loses no data, so it needs no disk.
 vi.stubEnv('TMPDIR', '/dev/shm');

@@ -37,7 +37,7 @@ export type OperatorConnection = { readonly provisioner: string } & (
 
 const readyWithinMs = 60_000;
 
-/** A swarm is ready when its last node has booted, and the provisioner already competes with it for the CPU. */
+/** Extra time for each node. A swarm is ready when its last node has booted, and shares the CPU with the provisioner. */
 const bootMsPerNode = 200;
 
 export class Stack {

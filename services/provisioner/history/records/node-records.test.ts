@@ -210,6 +210,7 @@ it("does not overwrite another owner's record if the store recovers before the l
   await other.records.flush();
   // The retry arrives after the other owner has released the partition, when no store rejects it.
   await cutOff.records.flush();
+  expect(cutOff.records.storeError).toContain('timeout');
   hasLease.mockReturnValue(true);
   await cutOff.records.restore(allPartitions);
   // A takeover delivers the node's cached report again.
@@ -228,11 +229,21 @@ it('postpones a write if the lease lapses while its events are being committed',
   publish(a.HOST_QUEUED);
   await records.flush();
   expect(await store.count({})).toEqual([]);
-  expect(records.writeError).toBeDefined();
+  expect(records).toMatchObject({ writeError: expect.any(String), storeError: undefined });
   hasLease.mockReturnValue(true);
   await clock.advance(500);
   expect(await store.count({})).toMatchObject([{ count: 1 }]);
   expect(records.writeError).toBeUndefined();
+  expect(log.error).not.toHaveBeenCalled();
+});
+
+it('neither writes nor logs an error if it is closed after its member has left', async () => {
+  const { store, start } = setUp();
+  const log = { error: vi.fn(), warn: vi.fn(), info: vi.fn() };
+  const { records, publish } = await start({ log, isShared: true, hasLease: () => false });
+  publish(a.HOST_QUEUED);
+  await records.close();
+  expect(await store.count({})).toEqual([]);
   expect(log.error).not.toHaveBeenCalled();
 });
 

@@ -110,9 +110,14 @@ export class NodeRecords implements EventSink {
     return this.#partitions.size === partitionCount || this.#partitions.has(partitionOf(identity));
   }
 
-  /** Why the last write failed, or undefined if it succeeded. */
+  /** Why the last write failed or was postponed, or undefined if it succeeded. */
   get writeError(): string | undefined {
     return this.#writeError;
+  }
+
+  /** Like {@link writeError}, but undefined if the write only waits for the cluster lease. */
+  get storeError(): string | undefined {
+    return this.#isFailing ? this.#writeError : undefined;
   }
 
   /** Returns the records of the nodes that this process owns. */
@@ -358,7 +363,9 @@ export class NodeRecords implements EventSink {
         // replace a later owner's record there, with a position that keeps the replay from repairing it.
         if (this.#options.hasLease?.() === false) {
           // The membership logs the lapse. If the member has left, the next owner replays its events.
-          this.#keepUnwritten(identities, touched, 'this member has no cluster lease');
+          // Pruning waits too, because it deletes from the store.
+          this.#writeError ??= 'this member has no cluster lease';
+          this.#keepUnwritten(identities, touched);
           this.#schedule(lingerMs);
           return;
         }
@@ -376,17 +383,17 @@ export class NodeRecords implements EventSink {
       }
       this.#writeError = undefined;
     } catch (error) {
-      this.#keepUnwritten(identities, touched, messageOf(error));
+      this.#writeError = messageOf(error);
+      this.#keepUnwritten(identities, touched);
       this.#failed(error);
     }
     // Also prune while writes fail, because the limit bounds memory too.
     await this.#prune().catch((error: unknown) => this.#failed(error));
   }
 
-  #keepUnwritten(identities: Iterable<Identity>, touched: readonly NodeRecord[], why: string): void {
-    this.#writeError = why;
+  #keepUnwritten(identities: Iterable<Identity>, touched: readonly NodeRecord[]): void {
     for (const identity of identities) this.#unwritten.add(identity);
-    // After a failure, it is unknown which version of a record the store has.
+    // After a failure or a lapse, it is unknown which version of a record the store has.
     for (const { identity } of touched) this.#unwritten.add(identity);
   }
 

@@ -28,7 +28,7 @@ test.each([
     'CRITICAL',
     { credentials: [{ name: 'certificates.ca_cert', expiresAt: 1, problem: 'expired' }] },
   ],
-  ['STORE_UNWRITABLE', 'CRITICAL', { records: { writeError: 'full' }, storeProbe: { error: 'full' } }],
+  ['STORE_UNWRITABLE', 'CRITICAL', { records: { storeError: 'full' }, storeProbe: { error: 'full' } }],
   ['PROFILES_INVALID', 'WARNING', { profiles: { status: { problem: 'private reply' } } }],
   [
     'SECRET_MISSING',

@@ -49,7 +49,7 @@ export interface ProblemSources extends PolledSources {
   readonly enrolmentClosure: EnrolmentClosure | undefined;
   readonly sightings: Pick<Sightings, 'disconnectedReason' | 'statuses'>;
   readonly eventLog: Pick<EventStore, 'status'>;
-  readonly records: Pick<NodeRecords, 'writeError'>;
+  readonly records: Pick<NodeRecords, 'storeError'>;
   readonly database: Pick<DatabaseHealth, 'outage'> | undefined;
   readonly membership: Pick<Membership, 'suspendedReason' | 'view' | 'self'> | undefined;
   readonly breaker: Pick<Breaker, 'status'>;
@@ -141,15 +141,12 @@ function storeProblems({
   records,
   webhooks,
   database,
-  membership,
 }: ProblemSources): FoundProblem[] {
-  // Records wait for the lease, whose lapse is a problem of its own.
-  const recordError = membership?.suspendedReason === undefined && records.writeError;
   const stalled = webhooks?.all.map((each) => each.status()).find((each) => each.isStalled);
   const errors = [
     eventLog.status.failing && `the event log is not written: ${eventLog.status.error}`,
     storeProbe?.error,
-    recordError && `the node records are not written: ${recordError}`,
+    records.storeError && `the node records are not written: ${records.storeError}`,
     stalled && `webhooks are stalled: ${stalled.cursor.lastError}`,
   ];
   return problem('STORE_UNWRITABLE', database ? 'database' : 'data_dir', errors.filter(Boolean).join('; '));
