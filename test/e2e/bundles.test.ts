@@ -61,8 +61,8 @@ function builtFiles(folder: string, extension: string): string[] {
 }
 
 test('lmdb is the only package that a bundle loads from node_modules', () => {
-  // An unused feature of pg loads this package, which is not installed.
-  const optional = ['pg-native'];
+  // An unused feature of pg, and systeminformation on macOS, load these packages, which are not installed.
+  const optional = ['pg-native', 'macos-smc'];
   // Minified code has no space before the name. The last alternative is a call of createRequire().
   const load = /(?:\bfrom|\bimport\(?|require\d*\(|\.href\n?\)\n?\()\n?"([@a-z][\w@/.:-]*)"/g;
   const names = builtFiles('bundles', '.js')
