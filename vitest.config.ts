@@ -65,7 +65,7 @@ export default defineConfig({
       project('faults', ['test/faults/{processes,sites}/**/*.test.ts'], { testTimeout: 300_000 }),
       project('fleets', ['test/fleets/**/*.test.ts'], { testTimeout: 600_000 }),
       project('cluster', ['test/cluster/**/*.test.ts'], { testTimeout: 600_000 }),
-      project('browser', ['test/browser/**/*.test.ts'], serial),
+      project('browser', ['test/browser/**/*.test.ts']),
       project('package', ['test/package/**/*.test.ts'], {
         ...serial,
         testTimeout: 600_000,
