@@ -7,6 +7,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  realpathSync,
   renameSync,
   rmSync,
   statSync,
@@ -74,7 +75,8 @@ async function stageTree(prefix: string, { runtime, version }: PackageOptions): 
     'share/doc/slipway-agent/LICENSE.node': runtime.licenseFile,
   };
   for (const [path, source] of Object.entries({ ...executables, ...others })) {
-    cpSync(source, join(prefix, path), { dereference: true });
+    // With `dereference`, Node.js 24 takes a link to a file for a directory.
+    cpSync(realpathSync(source), join(prefix, path));
   }
   const notices = await bundleAgent(join(prefix, 'lib/slipway-agent'), version);
   writeFileSync(join(prefix, 'share/doc/slipway-agent/LICENSE.third-party'), notices);

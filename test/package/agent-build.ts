@@ -1,7 +1,7 @@
 // Runs `npm run package`, and builds small packages, for the tests of the agent packages.
 
 import { execFile, execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { buildPackages, isInstalled } from '../../packaging/agent/archives.js';
@@ -60,11 +60,11 @@ export async function smallPackage(
 export function rpmRoot(): string {
   const root = testFolder();
   for (const program of ['sh', 'rm', 'rmdir']) {
-    cpSync(pathOf(program), join(root, 'bin', program), { dereference: true });
+    cpSync(realpathSync(pathOf(program)), join(root, 'bin', program));
     for (const library of execFileSync(pathOf('ldd'), [pathOf(program)], { encoding: 'utf8' }).match(
       /\/\S+/g,
     ) ?? [])
-      if (!existsSync(root + library)) cpSync(library, root + library, { dereference: true });
+      if (!existsSync(root + library)) cpSync(realpathSync(library), root + library);
   }
   writeFileSync(join(root, 'bin/systemctl'), '#!/bin/sh\necho "$*" >>/calls\n', { mode: 0o755 });
   mkdirSync(join(root, 'dev'));
