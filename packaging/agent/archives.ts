@@ -75,7 +75,7 @@ async function stageTree(prefix: string, { runtime, version }: PackageOptions): 
     'share/doc/slipway-agent/LICENSE.node': runtime.licenseFile,
   };
   for (const [path, source] of Object.entries({ ...executables, ...others })) {
-    // With `dereference`, Node.js 24 takes a link to a file for a directory.
+    // On Node.js 24, the option `dereference` fails if the source is a link to a file.
     cpSync(realpathSync(source), join(prefix, path));
   }
   const notices = await bundleAgent(join(prefix, 'lib/slipway-agent'), version);
