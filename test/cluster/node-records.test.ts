@@ -4,8 +4,9 @@ import { expect, it } from 'vitest';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
 import { PostgresOwnershipStore } from '../../services/provisioner/store/postgres/ownership.js';
 import { PostgresRecordStore } from '../../services/provisioner/store/postgres/postgres-records.js';
+import { FaultProxy } from '../support/fault-proxy.js';
 import { describeNodeRecordStore } from '../support/node-record-store-suite.js';
-import { nodeRecord } from '../support/node-records.js';
+import { checkedInRecord, nodeRecord } from '../support/node-records.js';
 import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
 
 const postgres = sharedPostgres();
@@ -39,6 +40,51 @@ it('ignores writes and prunes for a partition that another process owns, even un
     records,
     positions: new Map([[partitions[0], position]]),
   });
+});
+
+it('changes nothing if the check of ownership fails', async () => {
+  const store = new PostgresRecordStore(await emptyDatabase(), 'a');
+  const position = { logId: 'log', sequence: 1 };
+  await store.write({
+    records: [...'abc'].map((name) => checkedInRecord(name, 1)),
+    position,
+    partitions: allPartitions,
+  });
+  const before = await store.load(allPartitions);
+  const lost = () => {
+    throw new Error('lost');
+  };
+  const empty = { records: [], position: { ...position, sequence: 2 }, partitions: [] };
+  for (const change of [
+    { records: [checkedInRecord('a', 2)] },
+    { touched: [checkedInRecord('b', 2)] },
+    { deleted: [nodeRecord('c').identity] },
+    { partitions: allPartitions },
+  ]) {
+    await expect(store.write({ ...empty, ...change }, lost)).rejects.toThrow('lost');
+  }
+  await expect(store.prune(allPartitions, 0, lost)).rejects.toThrow('lost');
+  expect(await store.load(allPartitions)).toEqual(before);
+});
+
+it('keeps a newer record if a write reaches the server after its timeout', async () => {
+  const { name, url } = await postgres().createDatabase();
+  await using proxy = await FaultProxy.start({ target: `127.0.0.1:${postgres().port}` });
+  const proxied = new URL(postgres().url(name, Number(proxy.address.split(':')[1])));
+  proxied.searchParams.set('query_timeout', '2000');
+  const direct = new PostgresRecordStore(await openTestDatabase(url), 'a');
+  const delayed = new PostgresRecordStore(await openTestDatabase(proxied.href), 'a');
+  const batchAt = (at: number) => ({
+    records: [checkedInRecord('a', at)],
+    position: { logId: 'log', sequence: at },
+    partitions: allPartitions,
+  });
+  await delayed.write(batchAt(1));
+  proxy.set({ kind: 'LATENCY', toServerMs: 3_000, toClientMs: 0 });
+  await expect(delayed.write(batchAt(2))).rejects.toThrow('timeout');
+  await direct.write(batchAt(3));
+  await expect.poll(() => proxy.counts.open, { timeout: 20_000 }).toBe(0);
+  expect((await direct.load(allPartitions)).records).toEqual([checkedInRecord('a', 3)]);
 });
 
 it('matches nothing for a filter with NUL', async () => {

@@ -160,7 +160,7 @@ describe('a member', () => {
     expect(a.suspendedReason).toContain('cluster.name');
   });
 
-  it('never works on the same partition as another, whatever happens to heartbeats', async () => {
+  it('neither works on nor keeps the state of the same partition as another, whatever happens to heartbeats', async () => {
     const change = fc.record({
       member: fc.nat(2),
       lose: fc.constantFrom(undefined, undefined, 'REQUEST', 'REPLY'),
@@ -170,12 +170,26 @@ describe('a member', () => {
     const property = fc.asyncProperty(fc.array(change, { minLength: 6 }), async (changes) => {
       const cluster = new MembershipHarness();
       const links: Link[] = [{}, {}, {}];
-      const members = await Promise.all(links.map((link, index) => cluster.join(`m${index}`, link)));
+      const kept = links.map(() => new Set<number>());
+      const keeping = (state = new Set<number>()): Partial<MemberWork> => ({
+        restore: async (partitions) => {
+          for (const partition of partitions) state.add(partition);
+        },
+        forget: (partitions) => {
+          for (const partition of partitions) state.delete(partition);
+        },
+      });
+      const members = await Promise.all(
+        links.map((link, index) => cluster.join(`m${index}`, link, keeping(kept[index]))),
+      );
       const run = async (ms: number) => {
         for (let passed = 0; passed < ms; passed += 100) {
           await cluster.clock.advance(100);
           const all = members.flatMap(working);
           expect(new Set(all).size).toBe(all.length);
+          // A member may write the records that it keeps for as long as it has its lease.
+          const writable = kept.flatMap((state, index) => (members[index]?.hasLease ? [...state] : []));
+          expect(new Set(writable).size).toBe(writable.length);
         }
       };
       for (const { member, forMs, ...link } of changes) {

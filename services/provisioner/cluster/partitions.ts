@@ -136,6 +136,8 @@ export class Partitions {
     try {
       await this.#handler.flush();
       const flushed = idle.filter((partition) => this.#phases.get(partition) === 'DRAINING');
+      // Another member can own them before the heartbeat's reply arrives, so nothing more may be written for them.
+      this.#handler.forget(flushed);
       this.#move(flushed, 'RELEASING');
       this.#changed();
     } catch (err) {

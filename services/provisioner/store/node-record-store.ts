@@ -35,12 +35,18 @@ export interface RecordCount {
   readonly count: number;
 }
 
+/**
+ * Throws if another member may have owned the partitions since a change was prepared. A shared store calls it last
+ * before it commits, while it has locked the rows, so that a later owner's changes come after this one.
+ */
+export type OwnershipCheck = () => void;
+
 /** Methods reject if the storage fails. A caller has at most one `write` or `prune` in progress. */
 export interface NodeRecordStore {
   /** Returns the records and positions of the partitions (see `partitionOf`), as of one moment. */
   load(partitions: readonly number[]): Promise<LoadedRecords>;
   /** Stores the batch atomically, apart from `touched`. A failed batch may be repeated. */
-  write(batch: RecordBatch): Promise<void>;
+  write(batch: RecordBatch, checkOwnership?: OwnershipCheck): Promise<void>;
   /** Returns up to `limit` matching records whose identity is greater than `after`, in byte order of the identity. */
   list(filter: NodeFilter, after: string, limit: number): Promise<NodeRecord[]>;
   /** Returns up to `limit` matching records after the cursor, in the given order. Unlike `list`, it reads all records. */
@@ -56,7 +62,11 @@ export interface NodeRecordStore {
    * Deletes records of the partitions until they have at most `maxCount` together, and returns the deleted
    * identities. Records that were never confirmed go first, and within each group the lowest `updatedAt`.
    */
-  prune(partitions: readonly number[], maxCount: number): Promise<Identity[]>;
+  prune(
+    partitions: readonly number[],
+    maxCount: number,
+    checkOwnership?: OwnershipCheck,
+  ): Promise<Identity[]>;
   /** Makes the stored records complete for members of older releases, which may be about to load them. */
   prepareHandover?(): Promise<void>;
   close(): Promise<void>;

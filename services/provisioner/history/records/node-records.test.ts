@@ -6,6 +6,7 @@ import { sampleEvents } from '../../../../test/support/provisioning-events.js';
 import { allPartitions, partitionOf } from '../../model/partition.js';
 import { MemoryRecordStore } from '../../store/local/memory-record-store.js';
 import { StoreError } from '../../store/log-store.js';
+import type { NodeRecordStore } from '../../store/node-record-store.js';
 import type { RecordedEvent } from './apply-event.js';
 import { leftUnadmitted } from './changes.js';
 import { NodeRecords, type NodeRecordsOptions, type RecordedEventSource } from './node-records.js';
@@ -60,8 +61,8 @@ it('writes the changes of a period in one batch', async () => {
   await clock.advance(0);
   publish(a.HOST_QUEUED, a.RUN_STARTED, a.RUN_FINISHED, sampleEvents('b').HOST_QUEUED);
   await clock.advance(60_000);
-  expect(write.mock.calls).toMatchObject([
-    [{ records: [{ state: 'AWAITING_CONFIRMATION' }, { state: 'WAITING' }] }],
+  expect(write.mock.calls.map(([batch]) => batch)).toMatchObject([
+    { records: [{ state: 'AWAITING_CONFIRMATION' }, { state: 'WAITING' }] },
   ]);
 });
 
@@ -235,6 +236,63 @@ it('postpones a write if the lease lapses while its events are being committed',
   expect(await store.count({})).toMatchObject([{ count: 1 }]);
   expect(records.writeError).toBeUndefined();
   expect(log.error).not.toHaveBeenCalled();
+});
+
+/** Makes the store's next write check ownership after `meanwhile`, as a shared store does before it commits. */
+function delayNextWrite(store: MemoryRecordStore, meanwhile: () => unknown) {
+  const write = store.write.bind(store);
+  vi.spyOn(store as NodeRecordStore, 'write').mockImplementationOnce(async (batch, checkOwnership) => {
+    await meanwhile();
+    checkOwnership?.();
+    await write(batch);
+  });
+}
+
+it.each(['has lost its lease', 'has lost the partition', 'owns the partition again'])(
+  "keeps a later owner's direct change if the writer %s when its delayed write would commit",
+  async (state) => {
+    const { store, start } = setUp();
+    const hasLease = vi.fn(() => true);
+    const log = { error: vi.fn(), warn: vi.fn(), info: vi.fn() };
+    const cutOff = await start({ log, isShared: true, hasLease });
+    cutOff.publish(a.HOST_QUEUED);
+    delayNextWrite(store, async () => {
+      hasLease.mockReturnValue(false);
+      const other = await start({ isShared: true });
+      other.records.update(identity('a'), () => ({ message: 'newer' }));
+      await other.records.flush();
+      if (state === 'has lost its lease') return;
+      cutOff.records.forget(allPartitions);
+      hasLease.mockReturnValue(true);
+      if (state === 'owns the partition again') await cutOff.records.restore(allPartitions);
+    });
+    await cutOff.records.flush();
+    expect(await store.list({}, '', 10)).toMatchObject([{ message: 'newer' }]);
+    expect(log.error).not.toHaveBeenCalled();
+  },
+);
+
+it('writes the remaining partitions before a flush resolves if others move during the write', async () => {
+  const { store, start } = setUp();
+  const { records, publish } = await start({ isShared: true });
+  publish(a.HOST_QUEUED, sampleEvents('b').HOST_QUEUED);
+  delayNextWrite(store, () => records.forget([partitionOf('a')]));
+  await records.flush();
+  expect(await store.list({}, '', 10)).toMatchObject([{ identity: 'b' }]);
+  expect(records.writeError).toBeUndefined();
+});
+
+it('leaves out a partition that is lost while it is being restored', async () => {
+  const { store, start } = setUp();
+  (await start()).publish(a.HOST_QUEUED, sampleEvents('b').HOST_QUEUED);
+  const { records } = await start({ isShared: true }, []);
+  const restored = records.restore(allPartitions);
+  records.forget([partitionOf('a')]);
+  expect(await restored).toMatchObject([{ identity: 'b' }]);
+  await records.flush();
+  const stored = await store.load(allPartitions);
+  expect(stored.records).toMatchObject([{ identity: 'b' }]);
+  expect(stored.positions.has(partitionOf('a'))).toBe(false);
 });
 
 it('neither writes nor logs an error if it is closed after its member has left', async () => {

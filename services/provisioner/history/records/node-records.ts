@@ -14,6 +14,7 @@ import type {
   LoadedRecords,
   LogPosition,
   NodeRecordStore,
+  OwnershipCheck,
   RecordCount,
 } from '../../store/node-record-store.js';
 import { differsOnlyInActivity } from '../../store/record-activity.js';
@@ -70,10 +71,17 @@ const positionIntervalMs = 60_000;
 /** Pruning sorts all records, so it removes more than the excess. */
 const prunedShare = 0.99;
 
+/** Cancels a write or a prune that could replace the records of a later owner. */
+class OwnershipError extends Error {}
+
 export class NodeRecords implements EventSink {
   readonly #options: NodeRecordsOptions;
   readonly #records = new Map<Identity, NodeRecord>();
   readonly #partitions = new Set<number>();
+  /** The partitions that are being restored, and have not been given up since. */
+  readonly #restoring = new Set<number>();
+  /** How often partitions have been given up. */
+  #losses = 0;
   #unwritten = new Set<Identity>();
   /** The nodes whose activity is unwritten. Those that are not in `#unwritten` have no other change. */
   #touched = new Set<Identity>();
@@ -169,21 +177,24 @@ export class NodeRecords implements EventSink {
 
   /**
    * Takes ownership of partitions: loads their records and applies the events that were logged after them. Events
-   * for a partition are ignored until this resolves.
+   * for a partition are ignored until this resolves. A partition that is forgotten meanwhile is left out.
    *
    * @returns the records of the partitions
    * @throws the store's error
    */
   async restore(partitions: readonly number[]): Promise<NodeRecord[]> {
     this.forget(partitions);
-    // A write that began before these partitions were lost would overwrite the records of the owner in between.
-    await this.#writing;
+    for (const partition of partitions) this.#restoring.add(partition);
     const loaded = await this.#options.store.load(partitions);
     const stored = new Map(loaded.records.map((record) => [record.identity, record]));
     const replayed = await this.#replay(partitions, loaded.positions, stored);
+    for (const partition of partitions) {
+      if (this.#restoring.delete(partition)) this.#partitions.add(partition);
+    }
     const now = this.#options.clock.now();
     const restored: NodeRecord[] = [];
     for (const [identity, record] of new Map([...stored, ...replayed])) {
+      if (!this.holds(identity)) continue;
       if (record === undefined) {
         this.#unwritten.add(identity);
         continue;
@@ -194,18 +205,23 @@ export class NodeRecords implements EventSink {
       if (replayed.has(record.identity) || current !== record) this.#unwritten.add(record.identity);
       restored.push(current);
     }
-    for (const partition of partitions) this.#partitions.add(partition);
     for (const [identity, record] of replayed) {
-      if (record === undefined && stored.has(identity)) this.#listener?.deleted(identity);
+      if (record === undefined && stored.has(identity) && this.holds(identity))
+        this.#listener?.deleted(identity);
     }
     this.#schedule(0);
     return restored;
   }
 
-  /** Gives up partitions, and discards their unwritten changes. Call {@link flush} first to keep those. */
+  /**
+   * Gives up partitions, and discards their unwritten changes. Call {@link flush} first to keep those. It must be
+   * called before the partitions are released, and before a lease is renewed without them.
+   */
   forget(partitions: readonly number[]): void {
+    for (const partition of partitions) this.#restoring.delete(partition);
     const dropped = new Set(partitions.filter((partition) => this.#partitions.delete(partition)));
     if (dropped.size === 0) return;
+    this.#losses += 1;
     for (const identity of this.#records.keys()) {
       if (!dropped.has(partitionOf(identity))) continue;
       this.#records.delete(identity);
@@ -351,44 +367,56 @@ export class NodeRecords implements EventSink {
     try {
       if (identities.size > 0 || touched.length > 0) {
         const records = [...identities].flatMap((identity) => this.#records.get(identity) ?? []);
+        const deleted = [...identities].filter(
+          (identity) => !this.#records.has(identity) && this.holds(identity),
+        );
         const position = events.position();
         const movesPosition = identities.size > 0 || this.#isCheckpointDue(position);
         const partitions = movesPosition ? [...this.#partitions] : [];
+        const checkOwnership = this.#ownershipCheck();
         // Otherwise a crash could lose a NODE_CONFIRMED event that the stored record then keeps from being repeated.
         await events.committed().catch((error: unknown) => {
           // A single provisioner's log reports its own failure, and may stay unwritable for long.
           if (this.#options.isShared) throw error;
         });
-        // The store accepts any write to a partition that is between two owners. Without a lease, this member could
-        // replace a later owner's record there, with a position that keeps the replay from repairing it.
-        if (this.#options.hasLease?.() === false) {
-          // The membership logs the lapse. If the member has left, the next owner replays its events.
-          // Pruning waits too, because it deletes from the store.
-          this.#writeError ??= 'this member has no cluster lease';
-          this.#keepUnwritten(identities, touched);
-          this.#schedule(lingerMs);
-          return;
-        }
-        const owned = records.filter(({ identity }) => this.#records.has(identity));
-        await store.write({
-          records: owned,
-          touched: touched.filter(({ identity }) => this.#records.has(identity)),
-          deleted: [...identities].filter((identity) => !this.#records.has(identity) && this.holds(identity)),
-          position,
-          partitions: partitions.filter((each) => this.#partitions.has(each)),
-        });
+        checkOwnership();
+        await store.write({ records, touched, deleted, position, partitions }, checkOwnership);
         if (movesPosition) this.#checkpoint = { sequence: position.sequence, at: clock.monotonic() };
         if (this.#isFailing) log.info({ event: 'node_records_recovered' }, 'node records are writable again');
         this.#isFailing = false;
       }
       this.#writeError = undefined;
     } catch (error) {
-      this.#writeError = messageOf(error);
       this.#keepUnwritten(identities, touched);
+      if (error instanceof OwnershipError) return await this.#repeatWrite();
+      this.#writeError = messageOf(error);
       this.#failed(error);
     }
     // Also prune while writes fail, because the limit bounds memory too.
-    await this.#prune().catch((error: unknown) => this.#failed(error));
+    await this.#prune().catch((error: unknown) => {
+      if (error instanceof OwnershipError) this.#schedule(lingerMs);
+      else this.#failed(error);
+    });
+  }
+
+  get #hasLease(): boolean {
+    return this.#options.hasLease?.() ?? true;
+  }
+
+  /** Returns a check that passes only while no other member can have owned the current partitions since this call. */
+  #ownershipCheck(): OwnershipCheck {
+    const losses = this.#losses;
+    return () => {
+      if (this.#losses !== losses || !this.#hasLease) throw new OwnershipError();
+    };
+  }
+
+  /** Writes a cancelled batch for the remaining partitions: at once, or when the lease is valid again. */
+  async #repeatWrite(): Promise<void> {
+    if (this.#hasLease) return await this.#write();
+    // The membership logs the lapse. If the member has left, the next owner replays its events.
+    this.#writeError ??= 'this member has no cluster lease';
+    this.#schedule(lingerMs);
   }
 
   #keepUnwritten(identities: Iterable<Identity>, touched: readonly NodeRecord[]): void {
@@ -421,7 +449,11 @@ export class NodeRecords implements EventSink {
     const limit = Math.ceil((maxCount * this.#partitions.size) / partitionCount);
     if (this.#records.size <= limit) return;
     const startedAt = clock.now();
-    const deleted = await store.prune([...this.#partitions], Math.ceil(limit * prunedShare));
+    const deleted = await store.prune(
+      [...this.#partitions],
+      Math.ceil(limit * prunedShare),
+      this.#ownershipCheck(),
+    );
     if (deleted.length === 0) return;
     for (const identity of deleted) {
       // A record that changed during the call is kept and written again.

@@ -8,6 +8,7 @@ import type {
   LoadedRecords,
   LogPosition,
   NodeRecordStore,
+  OwnershipCheck,
   RecordBatch,
   RecordCount,
 } from '../node-record-store.js';
@@ -65,15 +66,16 @@ export class PostgresRecordStore implements NodeRecordStore {
     return { records, positions };
   }
 
-  async write({ touched = [], ...given }: RecordBatch): Promise<void> {
-    const records = [...given.records];
-    for (const group of chunks(touched, perStatement.records))
-      records.push(...(await this.#writeActivity(group)));
-    const batch = { ...given, records };
-    if (records.length > perStatement.records || batch.deleted?.length)
-      await this.#database.transaction((transaction) => writeRecords(transaction, this.#instance, batch));
-    else if (records.length > 0 || batch.partitions.length > 0)
-      await writeRecords(this.#database, this.#instance, batch);
+  /** Always uses a transaction, because a single statement would commit even if it arrived after its timeout. */
+  async write({ touched = [], ...given }: RecordBatch, checkOwnership?: OwnershipCheck): Promise<void> {
+    await this.#database.transaction(async (transaction) => {
+      const records = [...given.records];
+      for (const group of chunks(touched, perStatement.records))
+        records.push(...(await this.#writeActivity(transaction, group)));
+      if (records.length > 0 || given.deleted?.length || given.partitions.length > 0)
+        await writeRecords(transaction, this.#instance, { ...given, records });
+      checkOwnership?.();
+    });
   }
 
   async list(filter: NodeFilter, after: string, limit: number): Promise<NodeRecord[]> {
@@ -121,7 +123,11 @@ export class PostgresRecordStore implements NodeRecordStore {
     );
   }
 
-  async prune(partitions: readonly number[], maxCount: number): Promise<Identity[]> {
+  async prune(
+    partitions: readonly number[],
+    maxCount: number,
+    checkOwnership?: OwnershipCheck,
+  ): Promise<Identity[]> {
     const nodes = await this.#columns({});
     // With a limit instead of an offset, the sort keeps only the excess rows.
     const rows = await this.#database.query<{ identity: Identity }>(
@@ -131,9 +137,11 @@ export class PostgresRecordStore implements NodeRecordStore {
       [partitions, maxCount],
     );
     const excess = rows.map(({ identity }) => identity);
-    return await this.#database.transaction((transaction) =>
-      deleteRecords(transaction, this.#instance, excess),
-    );
+    return await this.#database.transaction(async (transaction) => {
+      const deleted = await deleteRecords(transaction, this.#instance, excess);
+      checkOwnership?.();
+      return deleted;
+    });
   }
 
   async prepareHandover(): Promise<void> {
@@ -152,12 +160,12 @@ export class PostgresRecordStore implements NodeRecordStore {
   }
 
   /** Returns the records that must be written whole: those without a row, or all if an older member reads them. */
-  async #writeActivity(records: readonly NodeRecord[]): Promise<NodeRecord[]> {
-    const { schema } = this.#database;
+  async #writeActivity(transaction: Queryable, records: readonly NodeRecord[]): Promise<NodeRecord[]> {
+    const { schema } = transaction;
     const columns = 'updated_at, check_in_at, interval_ms, silence_ms';
     const values = '(a ->> 0)::float8, (a ->> 1)::float8, (a ->> 2)::float8, (a ->> 3)::float8';
     // A row has one writer, and ON CONFLICT would nearly double the WAL of an update.
-    const rows = await this.#database.query<{ identity: Identity }>(
+    const rows = await transaction.query<{ identity: Identity }>(
       `with accepted as (
          select identity, a from unnest($2::text[], $3::smallint[], $4::jsonb[]) as touched(identity, partition, a)
          where ${notOwnedByOthers(schema)} and not ${hasOlderMember(schema)}
@@ -199,7 +207,7 @@ async function deleteRecords(
   return deleted;
 }
 
-/** Writes a batch for a member. A large batch takes several statements, so it is atomic only in a transaction. */
+/** Writes a batch for a member. Call it in a transaction. */
 export async function writeRecords(
   database: Queryable,
   instance: string,
@@ -207,7 +215,6 @@ export async function writeRecords(
 ): Promise<void> {
   const { schema } = database;
   const { records, deleted = [], position, partitions } = batch;
-  await deleteRecords(database, instance, deleted);
   const groups = records.length === 0 ? [[]] : chunks(records.map(toStored), perStatement.records);
   for (const group of groups) {
     await database.query(
@@ -237,10 +244,12 @@ export async function writeRecords(
       ],
     );
   }
+  // The positions come first, because their locks make this wait for an earlier owner's uncommitted rows.
+  await deleteRecords(database, instance, deleted);
 }
 
 /**
- * A process that was frozen or cut off must not overwrite the records of the new owner, which may have the same name.
+ * A process that was frozen or cut off must not lock or change the records of the new owner, which may have the same name.
  * `$1` is the writer's instance ID.
  */
 function notOwnedByOthers(schema: string): string {
