@@ -1,7 +1,9 @@
 // Tests the node records in PostgreSQL.
 
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
+import type { RecordBatch } from '../../services/provisioner/store/node-record-store.js';
 import { PostgresOwnershipStore } from '../../services/provisioner/store/postgres/ownership.js';
 import { PostgresRecordStore } from '../../services/provisioner/store/postgres/postgres-records.js';
 import { FaultProxy } from '../support/fault-proxy.js';
@@ -85,6 +87,46 @@ it('keeps a newer record if a write reaches the server after its timeout', async
   await direct.write(batchAt(3));
   await expect.poll(() => proxy.counts.open, { timeout: 20_000 }).toBe(0);
   expect((await direct.load(allPartitions)).records).toEqual([checkedInRecord('a', 3)]);
+});
+
+it.each<[string, Partial<RecordBatch>, Partial<RecordBatch>, NodeRecord[]]>([
+  [
+    'check-in',
+    { touched: [checkedInRecord('a', 2)] },
+    { records: [checkedInRecord('a', 3)] },
+    [checkedInRecord('a', 3)],
+  ],
+  [
+    'new record',
+    { records: [nodeRecord('b')] },
+    { deleted: [nodeRecord('b').identity] },
+    [checkedInRecord('a', 1)],
+  ],
+])("keeps a later owner's change if the commit of a %s is late", async (_, earlier, later, expected) => {
+  const database = await emptyDatabase();
+  const [former, owner] = [
+    new PostgresRecordStore(database, 'former'),
+    new PostgresRecordStore(database, 'owner'),
+  ];
+  const empty = { records: [], position: { logId: 'log', sequence: 1 }, partitions: [] };
+  await former.write({ ...empty, records: [checkedInRecord('a', 1)] });
+  let overtaking: Promise<void> | undefined;
+  const transaction = database.transaction.bind(database);
+  vi.spyOn(database, 'transaction').mockImplementationOnce((work) =>
+    transaction(async (open) => {
+      const result = await work(open);
+      let isDone = false;
+      overtaking = owner.write({ ...empty, ...later }).finally(() => {
+        isDone = true;
+      });
+      const isWaiting = async () => (await open.query('select from pg_locks where not granted')).length > 0;
+      await expect.poll(async () => isDone || (await isWaiting())).toBe(true);
+      return result;
+    }),
+  );
+  await former.write({ ...empty, ...earlier });
+  await overtaking;
+  expect((await owner.load(allPartitions)).records).toEqual(expected);
 });
 
 it('matches nothing for a filter with NUL', async () => {

@@ -160,7 +160,7 @@ describe('a member', () => {
     expect(a.suspendedReason).toContain('cluster.name');
   });
 
-  it('neither works on nor keeps the state of the same partition as another, whatever happens to heartbeats', async () => {
+  it("never shares a partition's work or state with another member, whatever happens to heartbeats", async () => {
     const change = fc.record({
       member: fc.nat(2),
       lose: fc.constantFrom(undefined, undefined, 'REQUEST', 'REPLY'),

@@ -37,7 +37,7 @@ export interface RecordCount {
 
 /**
  * Throws if another member may have owned the partitions since a change was prepared. A shared store calls it last
- * before it commits, while it has locked the rows, so that a later owner's changes come after this one.
+ * before it commits, while it has locked the partitions, so that a later owner's changes come after this one.
  */
 export type OwnershipCheck = () => void;
 

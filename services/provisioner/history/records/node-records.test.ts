@@ -255,6 +255,7 @@ it.each(['has lost its lease', 'has lost the partition', 'owns the partition aga
     const hasLease = vi.fn(() => true);
     const log = { error: vi.fn(), warn: vi.fn(), info: vi.fn() };
     const cutOff = await start({ log, isShared: true, hasLease });
+    let regained: Promise<unknown> | undefined;
     cutOff.publish(a.HOST_QUEUED);
     delayNextWrite(store, async () => {
       hasLease.mockReturnValue(false);
@@ -264,8 +265,10 @@ it.each(['has lost its lease', 'has lost the partition', 'owns the partition aga
       if (state === 'has lost its lease') return;
       cutOff.records.forget(allPartitions);
       hasLease.mockReturnValue(true);
-      if (state === 'owns the partition again') await cutOff.records.restore(allPartitions);
+      if (state === 'owns the partition again') regained = cutOff.records.restore(allPartitions);
     });
+    await cutOff.records.flush();
+    await regained;
     await cutOff.records.flush();
     expect(await store.list({}, '', 10)).toMatchObject([{ message: 'newer' }]);
     expect(log.error).not.toHaveBeenCalled();

@@ -80,7 +80,7 @@ export class NodeRecords implements EventSink {
   readonly #partitions = new Set<number>();
   /** The partitions that are being restored, and have not been given up since. */
   readonly #restoring = new Set<number>();
-  /** How often partitions have been given up. */
+  /** The number of times that partitions were given up. A change cancels the write in progress. */
   #losses = 0;
   #unwritten = new Set<Identity>();
   /** The nodes whose activity is unwritten. Those that are not in `#unwritten` have no other change. */
@@ -91,7 +91,8 @@ export class NodeRecords implements EventSink {
   #timer: Timer | undefined;
   #logId: string;
   #isFailing = false;
-  #writeError: string | undefined;
+  #storeError: string | undefined;
+  #isPostponed = false;
   #isClosed = false;
   #listener: SummaryListener | undefined;
 
@@ -120,12 +121,12 @@ export class NodeRecords implements EventSink {
 
   /** Why the last write failed or was postponed, or undefined if it succeeded. */
   get writeError(): string | undefined {
-    return this.#writeError;
+    return this.#storeError ?? (this.#isPostponed ? 'this member has no cluster lease' : undefined);
   }
 
   /** Like {@link writeError}, but undefined if the write only waits for the cluster lease. */
   get storeError(): string | undefined {
-    return this.#isFailing ? this.#writeError : undefined;
+    return this.#storeError;
   }
 
   /** Returns the records of the nodes that this process owns. */
@@ -185,6 +186,8 @@ export class NodeRecords implements EventSink {
   async restore(partitions: readonly number[]): Promise<NodeRecord[]> {
     this.forget(partitions);
     for (const partition of partitions) this.#restoring.add(partition);
+    // Otherwise a flush that began without these partitions would seem to have written their replayed changes.
+    await this.#writing;
     const loaded = await this.#options.store.load(partitions);
     const stored = new Map(loaded.records.map((record) => [record.identity, record]));
     const replayed = await this.#replay(partitions, loaded.positions, stored);
@@ -214,8 +217,8 @@ export class NodeRecords implements EventSink {
   }
 
   /**
-   * Gives up partitions, and discards their unwritten changes. Call {@link flush} first to keep those. It must be
-   * called before the partitions are released, and before a lease is renewed without them.
+   * Gives up partitions, and discards their unwritten changes. Call {@link flush} first to keep those. Call
+   * `forget` before the partitions are released, and before a lease is renewed without them.
    */
   forget(partitions: readonly number[]): void {
     for (const partition of partitions) this.#restoring.delete(partition);
@@ -385,11 +388,12 @@ export class NodeRecords implements EventSink {
         if (this.#isFailing) log.info({ event: 'node_records_recovered' }, 'node records are writable again');
         this.#isFailing = false;
       }
-      this.#writeError = undefined;
+      this.#storeError = undefined;
+      this.#isPostponed = false;
     } catch (error) {
       this.#keepUnwritten(identities, touched);
       if (error instanceof OwnershipError) return await this.#repeatWrite();
-      this.#writeError = messageOf(error);
+      this.#storeError = messageOf(error);
       this.#failed(error);
     }
     // Also prune while writes fail, because the limit bounds memory too.
@@ -415,7 +419,7 @@ export class NodeRecords implements EventSink {
   async #repeatWrite(): Promise<void> {
     if (this.#hasLease) return await this.#write();
     // The membership logs the lapse. If the member has left, the next owner replays its events.
-    this.#writeError ??= 'this member has no cluster lease';
+    this.#isPostponed = true;
     this.#schedule(lingerMs);
   }
 
@@ -447,7 +451,7 @@ export class NodeRecords implements EventSink {
   async #prune(): Promise<void> {
     const { store, maxCount, clock, log } = this.#options;
     const limit = Math.ceil((maxCount * this.#partitions.size) / partitionCount);
-    if (this.#records.size <= limit) return;
+    if (this.#records.size <= limit || !this.#hasLease) return;
     const startedAt = clock.now();
     const deleted = await store.prune(
       [...this.#partitions],

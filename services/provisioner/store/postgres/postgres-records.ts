@@ -66,15 +66,15 @@ export class PostgresRecordStore implements NodeRecordStore {
     return { records, positions };
   }
 
-  /** Always uses a transaction, because a single statement would commit even if it arrived after its timeout. */
   async write({ touched = [], ...given }: RecordBatch, checkOwnership?: OwnershipCheck): Promise<void> {
-    await this.#database.transaction(async (transaction) => {
+    const identities = [...given.records, ...touched].map(({ identity }) => identity);
+    const partitions = [...identities, ...(given.deleted ?? [])].map(partitionOf).concat(given.partitions);
+    await this.#change(partitions, checkOwnership, async (transaction) => {
       const records = [...given.records];
       for (const group of chunks(touched, perStatement.records))
         records.push(...(await this.#writeActivity(transaction, group)));
       if (records.length > 0 || given.deleted?.length || given.partitions.length > 0)
         await writeRecords(transaction, this.#instance, { ...given, records });
-      checkOwnership?.();
     });
   }
 
@@ -137,11 +137,9 @@ export class PostgresRecordStore implements NodeRecordStore {
       [partitions, maxCount],
     );
     const excess = rows.map(({ identity }) => identity);
-    return await this.#database.transaction(async (transaction) => {
-      const deleted = await deleteRecords(transaction, this.#instance, excess);
-      checkOwnership?.();
-      return deleted;
-    });
+    return await this.#change(excess.map(partitionOf), checkOwnership, (transaction) =>
+      deleteRecords(transaction, this.#instance, excess),
+    );
   }
 
   async prepareHandover(): Promise<void> {
@@ -151,6 +149,29 @@ export class PostgresRecordStore implements NodeRecordStore {
 
   /** The pool belongs to the caller. */
   async close(): Promise<void> {}
+
+  /**
+   * Changes partitions so that the change cannot overwrite a later one. Unlike a single statement, a transaction does not commit
+   * if it arrives after its timeout. If only the commit is late, the locks make the later change wait.
+   */
+  #change<T>(
+    partitions: readonly number[],
+    checkOwnership: OwnershipCheck | undefined,
+    work: (transaction: Queryable) => Promise<T>,
+  ): Promise<T> {
+    const { schema } = this.#database;
+    return this.#database.transaction(async (transaction) => {
+      // A fixed order prevents a deadlock between two owners.
+      await transaction.query(
+        `select pg_advisory_xact_lock(hashtext('slipway records ${schema}'), partition)
+         from unnest($2::int[]) as partition where ${notOwnedByOthers(schema)}`,
+        [this.#instance, [...new Set(partitions)].sort((a, b) => a - b)],
+      );
+      const result = await work(transaction);
+      checkOwnership?.();
+      return result;
+    });
+  }
 
   /** Returns the relation `nodes`, with the columns to filter and sort by. A lookup by name needs no further round trip. */
   async #columns({ identities }: NodeFilter): Promise<string> {
@@ -215,6 +236,7 @@ export async function writeRecords(
 ): Promise<void> {
   const { schema } = database;
   const { records, deleted = [], position, partitions } = batch;
+  await deleteRecords(database, instance, deleted);
   const groups = records.length === 0 ? [[]] : chunks(records.map(toStored), perStatement.records);
   for (const group of groups) {
     await database.query(
@@ -244,8 +266,6 @@ export async function writeRecords(
       ],
     );
   }
-  // The positions come first, because their locks make this wait for an earlier owner's uncommitted rows.
-  await deleteRecords(database, instance, deleted);
 }
 
 /**
