@@ -1,6 +1,6 @@
 // Tests the node records in PostgreSQL.
 
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
 import type { RecordBatch } from '../../services/provisioner/store/node-record-store.js';
@@ -89,7 +89,25 @@ it('keeps a newer record if a write reaches the server after its timeout', async
   expect((await direct.load(allPartitions)).records).toEqual([checkedInRecord('a', 3)]);
 });
 
-it.each<[string, Partial<RecordBatch>, Partial<RecordBatch>, NodeRecord[]]>([
+const emptyBatch = { records: [], position: { logId: 'log', sequence: 1 }, partitions: [] };
+
+/** Writes a batch, and runs `meanwhile` before the commit. The server applies no timeout to that wait. */
+async function writeWithLateCommit(
+  url: string,
+  batch: Partial<RecordBatch>,
+  meanwhile: () => Promise<unknown>,
+) {
+  const patient = new URL(url);
+  patient.searchParams.set('idle_in_transaction_session_timeout', '0');
+  const database = await openTestDatabase(patient.href);
+  const transaction = database.transaction.bind(database);
+  vi.spyOn(database, 'transaction').mockImplementationOnce((work) =>
+    transaction((open) => work(open).finally(meanwhile)),
+  );
+  await new PostgresRecordStore(database, 'former').write({ ...emptyBatch, ...batch });
+}
+
+describe.each<[string, Partial<RecordBatch>, Partial<RecordBatch>, NodeRecord[]]>([
   [
     'check-in',
     { touched: [checkedInRecord('a', 2)] },
@@ -102,31 +120,33 @@ it.each<[string, Partial<RecordBatch>, Partial<RecordBatch>, NodeRecord[]]>([
     { deleted: [nodeRecord('b').identity] },
     [checkedInRecord('a', 1)],
   ],
-])("keeps a later owner's change if the commit of a %s is late", async (_, earlier, later, expected) => {
-  const database = await emptyDatabase();
-  const [former, owner] = [
-    new PostgresRecordStore(database, 'former'),
-    new PostgresRecordStore(database, 'owner'),
-  ];
-  const empty = { records: [], position: { logId: 'log', sequence: 1 }, partitions: [] };
-  await former.write({ ...empty, records: [checkedInRecord('a', 1)] });
-  let overtaking: Promise<void> | undefined;
-  const transaction = database.transaction.bind(database);
-  vi.spyOn(database, 'transaction').mockImplementationOnce((work) =>
-    transaction(async (open) => {
-      const result = await work(open);
-      let isDone = false;
-      overtaking = owner.write({ ...empty, ...later }).finally(() => {
-        isDone = true;
-      });
-      const isWaiting = async () => (await open.query('select from pg_locks where not granted')).length > 0;
-      await expect.poll(async () => isDone || (await isWaiting())).toBe(true);
-      return result;
-    }),
-  );
-  await former.write({ ...empty, ...earlier });
-  await overtaking;
-  expect((await owner.load(allPartitions)).records).toEqual(expected);
+])('if the commit of a %s is late, a later owner', (_, earlier, later, expected) => {
+  it('ends that write', async () => {
+    const { url } = await postgres().createDatabase();
+    const owner = new PostgresRecordStore(await openTestDatabase(url), 'owner');
+    await owner.write({ ...emptyBatch, records: [checkedInRecord('a', 1)] });
+    const overtake = vi.fn(() => owner.write({ ...emptyBatch, ...later }));
+    await expect(writeWithLateCommit(url, earlier, overtake)).rejects.toThrow();
+    expect(overtake).toHaveResolved();
+    expect((await owner.load(allPartitions)).records).toEqual(expected);
+  });
+
+  it('waits for it, if it has another role', async () => {
+    const { name, url } = await postgres().createDatabase();
+    const [site] = await (await openTestDatabase(url)).query<{ role: string }>('select current_user as role');
+    await postgres().sql(name, `create role other_${name} login password 'other' in role ${site?.role}`);
+    const asOther = Object.assign(new URL(url), { username: `other_${name}`, password: 'other' });
+    const database = await openTestDatabase(asOther.href);
+    const owner = new PostgresRecordStore(database, 'owner');
+    await owner.write({ ...emptyBatch, records: [checkedInRecord('a', 1)] });
+    let overtaking: Promise<void> | undefined;
+    await writeWithLateCommit(url, earlier, () => {
+      overtaking = owner.write({ ...emptyBatch, ...later });
+      return expect.poll(() => database.query('select from pg_locks where not granted')).toHaveLength(1);
+    });
+    await overtaking;
+    expect((await owner.load(allPartitions)).records).toEqual(expected);
+  });
 });
 
 it('matches nothing for a filter with NUL', async () => {

@@ -19,6 +19,7 @@ export interface RecordBatch {
   readonly deleted?: readonly Identity[];
   /** The new position of each of `partitions`. Other partitions keep theirs. */
   readonly position: LogPosition;
+  /** Either empty, or all of the writer's partitions. */
   readonly partitions: readonly number[];
 }
 

@@ -56,7 +56,7 @@ export class PostgresServer implements AsyncDisposable {
     await server.#run('initdb', ['-D', 'data', '-U', 'postgres', '-E', 'UTF8', '--no-locale', '--no-sync']);
     writeFileSync(
       join(server.folder, 'data/pg_hba.conf'),
-      'local all postgres trust\nlocal replication postgres trust\nhost all slipway 127.0.0.1/32 scram-sha-256\n',
+      'local all postgres trust\nlocal replication postgres trust\nhost all +slipway 127.0.0.1/32 scram-sha-256\n',
     );
     await server.start();
     await server.sql('postgres', `create role slipway login password '${server.password}'`);

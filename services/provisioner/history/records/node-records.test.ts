@@ -275,15 +275,21 @@ it.each(['has lost its lease', 'has lost the partition', 'owns the partition aga
   },
 );
 
-it('writes the remaining partitions before a flush resolves if others move during the write', async () => {
-  const { store, start } = setUp();
-  const { records, publish } = await start({ isShared: true });
-  publish(a.HOST_QUEUED, sampleEvents('b').HOST_QUEUED);
-  delayNextWrite(store, () => records.forget([partitionOf('a')]));
-  await records.flush();
-  expect(await store.list({}, '', 10)).toMatchObject([{ identity: 'b' }]);
-  expect(records.writeError).toBeUndefined();
-});
+it.each(['its check', 'the next owner'])(
+  'writes the remaining partitions before a flush resolves if others move and %s ends the write',
+  async (cause) => {
+    const { store, start } = setUp();
+    const { records, publish } = await start({ isShared: true });
+    publish(a.HOST_QUEUED, sampleEvents('b').HOST_QUEUED);
+    delayNextWrite(store, () => {
+      records.forget([partitionOf('a')]);
+      if (cause === 'the next owner') throw new StoreError('connection terminated');
+    });
+    await records.flush();
+    expect(await store.list({}, '', 10)).toMatchObject([{ identity: 'b' }]);
+    expect(records.writeError).toBeUndefined();
+  },
+);
 
 it('leaves out a partition that is lost while it is being restored', async () => {
   const { store, start } = setUp();

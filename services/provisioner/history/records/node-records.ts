@@ -80,7 +80,7 @@ export class NodeRecords implements EventSink {
   readonly #partitions = new Set<number>();
   /** The partitions that are being restored, and have not been given up since. */
   readonly #restoring = new Set<number>();
-  /** The number of times that partitions were given up. A change cancels the write in progress. */
+  /** The number of times that partitions were given up. An increment cancels the write or prune in progress. */
   #losses = 0;
   #unwritten = new Set<Identity>();
   /** The nodes whose activity is unwritten. Those that are not in `#unwritten` have no other change. */
@@ -361,6 +361,7 @@ export class NodeRecords implements EventSink {
 
   async #write(): Promise<void> {
     const { store, events, clock, log } = this.#options;
+    const losses = this.#losses;
     const identities = this.#unwritten;
     const touched = [...this.#touched]
       .filter((identity) => !identities.has(identity))
@@ -392,7 +393,8 @@ export class NodeRecords implements EventSink {
       this.#isPostponed = false;
     } catch (error) {
       this.#keepUnwritten(identities, touched);
-      if (error instanceof OwnershipError) return await this.#repeatWrite();
+      // The next owner of a partition may have ended the write before its check.
+      if (error instanceof OwnershipError || this.#losses !== losses) return await this.#repeatWrite();
       this.#storeError = messageOf(error);
       this.#failed(error);
     }

@@ -14,6 +14,7 @@ import type {
 } from '../node-record-store.js';
 import { activityOf } from '../record-activity.js';
 import type { Database, Queryable } from './database.js';
+import { lockPartitions, notOwnedByOthers } from './partition-locks.js';
 import { columnsFromText, parseRow, type RecordRow, toStored, wholeRecord } from './record-format.js';
 import { hasOlderMember, isBackfilling } from './record-side-tables.js';
 import { foldActivity } from './record-upkeep.js';
@@ -67,8 +68,10 @@ export class PostgresRecordStore implements NodeRecordStore {
   }
 
   async write({ touched = [], ...given }: RecordBatch, checkOwnership?: OwnershipCheck): Promise<void> {
-    const identities = [...given.records, ...touched].map(({ identity }) => identity);
-    const partitions = [...identities, ...(given.deleted ?? [])].map(partitionOf).concat(given.partitions);
+    const changed = [...given.records, ...touched]
+      .map(({ identity }) => identity)
+      .concat(given.deleted ?? []);
+    const partitions = given.partitions.length > 0 ? given.partitions : changed.map(partitionOf);
     await this.#change(partitions, checkOwnership, async (transaction) => {
       const records = [...given.records];
       for (const group of chunks(touched, perStatement.records))
@@ -151,22 +154,16 @@ export class PostgresRecordStore implements NodeRecordStore {
   async close(): Promise<void> {}
 
   /**
-   * Changes partitions so that the change cannot overwrite a later one. Unlike a single statement, a transaction does not commit
-   * if it arrives after its timeout. If only the commit is late, the locks make the later change wait.
+   * Runs `work` so that it cannot overwrite a later write. Unlike a single statement, a transaction does not commit if it
+   * arrives after its timeout. If only the commit is late, the locks keep the two writes apart.
    */
   #change<T>(
     partitions: readonly number[],
     checkOwnership: OwnershipCheck | undefined,
     work: (transaction: Queryable) => Promise<T>,
   ): Promise<T> {
-    const { schema } = this.#database;
     return this.#database.transaction(async (transaction) => {
-      // A fixed order prevents a deadlock between two owners.
-      await transaction.query(
-        `select pg_advisory_xact_lock(hashtext('slipway records ${schema}'), partition)
-         from unnest($2::int[]) as partition where ${notOwnedByOthers(schema)}`,
-        [this.#instance, [...new Set(partitions)].sort((a, b) => a - b)],
-      );
+      await lockPartitions(transaction, this.#instance, partitions);
       const result = await work(transaction);
       checkOwnership?.();
       return result;
@@ -266,15 +263,6 @@ export async function writeRecords(
       ],
     );
   }
-}
-
-/**
- * A process that was frozen or cut off must not lock or change the records of the new owner, which may have the same name.
- * `$1` is the writer's instance ID.
- */
-function notOwnedByOthers(schema: string): string {
-  return `partition not in (
-    select p.partition from ${schema}.partitions p join ${schema}.members m on m.name = p.owner where m.instance <> $1)`;
 }
 
 /** Returns the filter's condition, and `leading` followed by the condition's parameters. */
