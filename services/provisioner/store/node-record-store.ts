@@ -19,7 +19,7 @@ export interface RecordBatch {
   readonly deleted?: readonly Identity[];
   /** The new position of each of `partitions`. Other partitions keep theirs. */
   readonly position: LogPosition;
-  /** Either empty, or all of the writer's partitions. */
+  /** If not empty, it includes the partition of every record that the batch changes or deletes. */
   readonly partitions: readonly number[];
 }
 

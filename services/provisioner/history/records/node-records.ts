@@ -362,6 +362,8 @@ export class NodeRecords implements EventSink {
   async #write(): Promise<void> {
     const { store, events, clock, log } = this.#options;
     const losses = this.#losses;
+    // The next owner of a partition may end a write or a prune before its check.
+    const isCancelled = (error: unknown) => error instanceof OwnershipError || this.#losses !== losses;
     const identities = this.#unwritten;
     const touched = [...this.#touched]
       .filter((identity) => !identities.has(identity))
@@ -393,14 +395,13 @@ export class NodeRecords implements EventSink {
       this.#isPostponed = false;
     } catch (error) {
       this.#keepUnwritten(identities, touched);
-      // The next owner of a partition may have ended the write before its check.
-      if (error instanceof OwnershipError || this.#losses !== losses) return await this.#repeatWrite();
+      if (isCancelled(error)) return await this.#repeatWrite();
       this.#storeError = messageOf(error);
       this.#failed(error);
     }
     // Also prune while writes fail, because the limit bounds memory too.
     await this.#prune().catch((error: unknown) => {
-      if (error instanceof OwnershipError) this.#schedule(lingerMs);
+      if (isCancelled(error)) this.#schedule(lingerMs);
       else this.#failed(error);
     });
   }

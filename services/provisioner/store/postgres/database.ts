@@ -124,7 +124,7 @@ export class Database implements Queryable {
 
   /**
    * Runs `work` in a transaction. Prefer a single statement: a client that freezes in a transaction blocks other
-   * members until the timeout.
+   * members until the timeout, or until its connection closes if it freezes within a statement.
    */
   transaction<T>(work: (transaction: Queryable) => Promise<T>): Promise<T> {
     return this.#withClient(async (client) => {
