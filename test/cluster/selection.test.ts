@@ -85,6 +85,33 @@ test('selects the nodes of all members by profile, data, finding and exclusion, 
   await expect.poll(() => listed('--finding OUTDATED')).toEqual(named(2, 4, 6, 7, 8));
 });
 
+test('lists the current state of all nodes while their records cannot be written, and recovers it after a crash', async () => {
+  const site = await ClusterSite.start(postgres(), {}, [
+    { name: 'web', match: { identity: '*' }, files: [{ path: 'motd', content: 'hello' }] },
+  ]);
+  const { member: a } = await site.addMember('a');
+  const { member: b } = await site.addMember('b');
+  await Promise.all([a.start(), b.start()]);
+  await untilBalanced([a, b]);
+  await site.addSwarm('node', numbers.length);
+  const env = { ...operatorEnvironment(site.stack), SLIPWAY_PROVISIONER: a.address };
+  const healths = async () =>
+    JSON.parse((await slipway(['fleet', '--json'], { env })).out).records.map(
+      ({ health }: { health: string }) => health,
+    );
+  await expect.poll(healths).toEqual(numbers.map(() => 'NODE_HEALTH_WELL'));
+
+  await site.sql('alter table $schema.node_records add constraint unwritable check (false) not valid');
+  expect(await slipway(['shutdown', '--all', '--yes'], { env })).toMatchObject({ code: 0 });
+  await expect.poll(healths).toEqual(numbers.map(() => 'NODE_HEALTH_INACTIVE'));
+  expect(await site.sql('select distinct state from $schema.node_records')).toEqual([{ state: 'CONFIRMED' }]);
+
+  await Promise.all([a.end('SIGKILL'), b.end('SIGKILL')]);
+  await site.sql('alter table $schema.node_records drop constraint unwritable');
+  await a.start();
+  await expect.poll(healths).toEqual(numbers.map(() => 'NODE_HEALTH_INACTIVE'));
+});
+
 test('waits for the slow assessments of all members, but not for nodes that are switched off', async () => {
   const profilesWith = (content: string) => [
     { name: 'web', match: { identity: '*' }, files: [{ path: 'motd', content }] },

@@ -43,6 +43,7 @@ export function sourcesOf(
     partitions: Array.from({ length: partitionCount }, (_, index) => index),
     flush: async () => {},
     writeError: undefined,
+    storeError: undefined,
     size: 0,
   };
   const site = watchOf(clock);

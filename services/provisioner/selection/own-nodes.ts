@@ -45,12 +45,15 @@ export interface Survey {
   readonly isLoading?: boolean;
   /** The nodes among `conditions` that are being checked, or whose new condition is not in the store yet. */
   readonly stale?: readonly Identity[];
-  /** Why a flush failed. */
+  /** Why a flush failed or, in answer to `conditions`, why the last write did. */
   readonly writeError?: string | undefined;
 }
 
 export interface OwnNodesOptions {
-  readonly records: Pick<NodeRecords, 'get' | 'all' | 'size' | 'partitions' | 'flush' | 'writeError'>;
+  readonly records: Pick<
+    NodeRecords,
+    'get' | 'all' | 'size' | 'partitions' | 'flush' | 'writeError' | 'storeError'
+  >;
   readonly site: Pick<SiteWatch, 'current' | 'isComplete'>;
   readonly profiles?: Pick<ProfileSource, 'current' | 'awaitReload'> | undefined;
   readonly health: Pick<HealthCache, 'current'>;
@@ -125,6 +128,14 @@ async function checkConditions(
   { records, site }: OwnNodesOptions,
   conditions: readonly StoredCondition[],
 ): Promise<Survey> {
+  const survey = {
+    partitions: records.partitions,
+    revision: '',
+    usedProfiles: [],
+    records: [],
+    writeError: records.storeError,
+  };
+  if (conditions.length === 0) return survey;
   const diagnose = await site.current();
   const isStale = ([identity, condition]: StoredCondition): boolean => {
     const record = records.get(identity);
@@ -133,7 +144,7 @@ async function checkConditions(
     return diagnose(record).findings.some(({ code }) => code === 'BEING_CHECKED');
   };
   const stale = conditions.filter(isStale).map(([identity]) => identity);
-  return { partitions: records.partitions, revision: '', usedProfiles: [], records: [], stale };
+  return { ...survey, stale };
 }
 
 /** The survey covers only the partitions that this process had for the whole write. */

@@ -12,6 +12,7 @@ import { MemoryRecordStore } from '../store/local/memory-record-store.js';
 import { HealthCache } from './health-cache.js';
 import type { Query, Survey } from './own-nodes.js';
 import { type Completeness, NodeSelector, type PeerFailure } from './selector.js';
+import { mergeSummaries } from './summary.js';
 
 const partitions = Array.from({ length: partitionCount }, (_, index) => index);
 const selection = { exclude: ['z'] };
@@ -32,6 +33,7 @@ function memberWith(...answers: (Survey | PeerFailure)[]) {
     partitions: [0],
     flush: vi.fn(async () => {}),
     writeError: undefined as string | undefined,
+    storeError: undefined as string | undefined,
   });
   const surveyPeers = vi.fn(async () => (answers.length > 1 ? answers.splice(0, 1) : answers));
   const log = { logId: 'log', sequence: 7 };
@@ -39,8 +41,8 @@ function memberWith(...answers: (Survey | PeerFailure)[]) {
   const site = watchOf(clock);
   const health = new HealthCache({ records, site, clock });
   const selector = new NodeSelector({ records, site, health, clock, surveyPeers, logPosition });
-  const list = async () => {
-    const result = Promise.allSettled([selector.list(selection, '', 10)]);
+  const list = async (selected: NodeSelection = selection) => {
+    const result = Promise.allSettled([selector.list(selected, '', 10)]);
     await clock.advance(10_000);
     return (await result)[0];
   };
@@ -54,6 +56,33 @@ function memberWith(...answers: (Survey | PeerFailure)[]) {
 
 it("merges the members' nodes in order", async () => {
   expect(await memberWith(peer).list()).toMatchObject({ value: [{ identity: 'a' }, { identity: 'b' }] });
+});
+
+it.each([
+  ['no member', undefined, undefined, ['stored']],
+  ['this member', 'timeout', undefined, ['a', 'b']],
+  ['another member', undefined, 'timeout', ['a', 'b']],
+])('lists and counts the current records if %s fails to write them', async (_, own, other, expected) => {
+  const summary = {
+    ...mergeSummaries([]),
+    cells: [{ state: 'CONFIRMED', reason: '', profile: '', health: 'WELL', count: 1 } as const],
+  };
+  const { selector, records } = memberWith({ ...peer, summary, writeError: other });
+  await records.write({ records: [nodeRecord('stored')], position: { logId: '', sequence: 0 }, partitions });
+  records.storeError = own;
+  const order = { key: 'state', descending: false } as const;
+  for (const listed of [await selector.list({}, '', 9), await selector.listSorted({}, order, undefined, 9)])
+    expect(listed.map(({ identity }) => identity).sort()).toEqual(expected);
+  expect((await selector.count({})).reduce((sum, { count }) => sum + count, 0)).toBe(expected.length);
+});
+
+it('refuses a list if the store lacks changes and a member does not answer', async () => {
+  const { records, list } = memberWith({ message: 'member m does not answer', isTooOld: false });
+  expect(await list({})).toMatchObject({ value: [] });
+  records.storeError = 'timeout';
+  expect(await list({})).toMatchObject({
+    reason: { message: expect.stringContaining('lacks recent changes') },
+  });
 });
 
 it('waits for a handover of partitions', async () => {

@@ -1,5 +1,5 @@
-// Selects nodes for every list, count and plan: from the store if it can evaluate the filters, and otherwise from the
-// nodes' owners.
+// Selects nodes for every list, count and plan: from the store if it is current and can evaluate the filters, and
+// otherwise from the nodes' owners.
 
 import { sleep } from '../../../shared/async/clock.js';
 import { suggestion } from '../../../shared/config/nearest.js';
@@ -86,32 +86,37 @@ export class NodeSelector {
   }
 
   /** Returns up to `limit` nodes whose identity is greater than `after`, in ascending order. */
-  list(
+  async list(
     selection: NodeSelection,
     after: string,
     limit: number,
     completeness?: Completeness,
   ): Promise<NodeRecord[]> {
-    if (ownerFiltersOf(selection).length === 0) return this.#options.records.list(selection, after, limit);
+    const stored = await this.#fromStore(selection, (records) => records.list(selection, after, limit));
     const cursor = after === '' ? undefined : { value: after, identity: after };
-    return this.#listAtOwners(selection, { order: byIdentity, after: cursor, limit }, completeness);
+    return (
+      stored ??
+      (await this.#listAtOwners(selection, { order: byIdentity, after: cursor, limit }, completeness))
+    );
   }
 
-  listSorted(
+  async listSorted(
     selection: NodeSelection,
     order: RecordOrder,
     after: SortCursor | undefined,
     limit: number,
     completeness?: Completeness,
   ): Promise<NodeRecord[]> {
-    if (ownerFiltersOf(selection).length === 0)
-      return this.#options.records.listSorted(selection, order, after, limit);
-    return this.#listAtOwners(selection, { order, after, limit }, completeness);
+    const stored = await this.#fromStore(selection, (records) =>
+      records.listSorted(selection, order, after, limit),
+    );
+    return stored ?? (await this.#listAtOwners(selection, { order, after, limit }, completeness));
   }
 
   /** Several counts can have the same state and reason. */
   async count(selection: NodeSelection, completeness?: Completeness): Promise<readonly RecordCount[]> {
-    if (ownerFiltersOf(selection).length === 0) return await this.#options.records.count(selection);
+    const stored = await this.#fromStore(selection, (records) => records.count(selection));
+    if (stored !== undefined) return stored;
     return (await this.#surveyAll({ selection }, completeness)).flatMap(
       ({ summary }) => summary?.cells ?? [],
     );
@@ -152,6 +157,23 @@ export class NodeSelector {
   /** Answers another member's query. Never rejects. */
   surveyOwnNodes(query: Query): Promise<Survey> {
     return surveyOwnNodes(this.#options, this.#pager, query);
+  }
+
+  /** Returns undefined if the store cannot evaluate a filter, or lacks changes that a member fails to write. */
+  async #fromStore<T>(
+    selection: NodeSelection,
+    read: (records: SelectorOptions['records']) => Promise<T>,
+  ): Promise<T | undefined> {
+    const { records, surveyPeers } = this.#options;
+    if (ownerFiltersOf(selection).length > 0) return undefined;
+    const [result, peers = []] = await Promise.all([
+      read(records),
+      surveyPeers?.({ selection: {}, conditions: [] }, peerTimeoutMs.partial),
+    ]);
+    const isBehind =
+      records.storeError !== undefined ||
+      peers.some((peer) => 'writeError' in peer && peer.writeError !== undefined);
+    return isBehind ? undefined : result;
   }
 
   /** The other members have about as many nodes as this one. */
@@ -250,10 +272,15 @@ function completenessOf(surveys: readonly Survey[]): Completeness {
   return unassessed === 0 ? {} : { unassessed };
 }
 
+function whyAtOwners(selection: NodeSelection): string {
+  const filters = ownerFiltersOf(selection);
+  return filters.length > 0
+    ? `cannot filter by ${filters.join(' and ')}`
+    : 'cannot read the nodes while the store lacks recent changes';
+}
+
 function whyUnreliable({ surveys, gaps }: Surveys, { selection, flush }: Query): SelectionError | undefined {
-  const subject = flush
-    ? 'cannot take a snapshot'
-    : `cannot filter by ${ownerFiltersOf(selection).join(' and ')}`;
+  const subject = flush ? 'cannot take a snapshot' : whyAtOwners(selection);
   const gap = gaps.find(({ isTooOld }) => isTooOld) ?? gaps[0];
   if (gap?.isTooOld) return new SelectionError('MEMBER_TOO_OLD', `${subject}: ${gap.message}`);
   if (gap !== undefined)
