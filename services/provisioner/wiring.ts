@@ -103,7 +103,7 @@ export function createProvisioner(
 ): Provisioner {
   const base = createBase(config, dependencies, overrides);
   const { events, records, meters, metrics, clock, log, eventLog, onReadinessChange } = base;
-  const later: Later = () => ({ fleet, work, planner });
+  const later: Later = () => ({ fleet, work, planner, nodes });
   const network = createNetwork(base, later, (event) => {
     if (!isCheckIn(event)) overview.recordNodeEvent(event.type);
     ephemeralNames.observe(event);
@@ -211,7 +211,7 @@ export function createProvisioner(
     nodes,
     health,
     caApproval,
-    rolloutSite: createRolloutSite(base, network, planner, results),
+    rolloutSite: createRolloutSite(base, network, planner, results, later),
     results,
     updater,
     refusals: network.refusals,

@@ -102,14 +102,18 @@ test('lists the current state of all nodes while their records cannot be written
   await expect.poll(healths).toEqual(numbers.map(() => 'NODE_HEALTH_WELL'));
 
   await site.sql('alter table $schema.node_records add constraint unwritable check (false) not valid');
+  // These nodes have no stored record at all.
+  await site.addSwarm('late', numbers.length);
+  const all = (health: string) => [...numbers, ...numbers].map(() => health);
+  await expect.poll(healths).toEqual(all('NODE_HEALTH_WELL'));
   expect(await slipway(['shutdown', '--all', '--yes'], { env })).toMatchObject({ code: 0 });
-  await expect.poll(healths).toEqual(numbers.map(() => 'NODE_HEALTH_INACTIVE'));
+  await expect.poll(healths).toEqual(all('NODE_HEALTH_INACTIVE'));
   expect(await site.sql('select distinct state from $schema.node_records')).toEqual([{ state: 'CONFIRMED' }]);
 
   await Promise.all([a.end('SIGKILL'), b.end('SIGKILL')]);
   await site.sql('alter table $schema.node_records drop constraint unwritable');
   await a.start();
-  await expect.poll(healths).toEqual(numbers.map(() => 'NODE_HEALTH_INACTIVE'));
+  await expect.poll(healths).toEqual(all('NODE_HEALTH_INACTIVE'));
 });
 
 test('waits for the slow assessments of all members, but not for nodes that are switched off', async () => {

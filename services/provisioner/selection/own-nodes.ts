@@ -54,7 +54,7 @@ export interface OwnNodesOptions {
     NodeRecords,
     'get' | 'all' | 'size' | 'partitions' | 'flush' | 'writeError' | 'storeError'
   >;
-  readonly site: Pick<SiteWatch, 'current' | 'isComplete'>;
+  readonly site: Pick<SiteWatch, 'current' | 'cached' | 'isComplete'>;
   readonly profiles?: Pick<ProfileSource, 'current' | 'awaitReload'> | undefined;
   readonly health: Pick<HealthCache, 'current'>;
   readonly assessor?: () => { readonly unassessed: number; settle(): Promise<void> };
@@ -80,7 +80,8 @@ export async function surveyOwnNodes(
     return { ...emptySurvey(options, selection), summary };
   }
   const isEditLoaded = await awaitRecentEdit(options, { selection, page });
-  const diagnose = await site.current();
+  // A refresh of the site's state can itself list nodes by name, and must not wait for itself.
+  const diagnose = page === undefined || needsDiagnosis(selection) ? await site.current() : site.cached();
   const matches = selectorOf(selection, diagnose, profiles?.current.data);
   const isLoading = !isEditLoaded || (needsDiagnosis(selection) && !site.isComplete);
   const survey = {

@@ -85,6 +85,16 @@ it('refuses a list if the store lacks changes and a member does not answer', asy
   });
 });
 
+it('does not return to the store just because the member that failed to write has stopped answering', async () => {
+  const failing = { ...peer, writeError: 'timeout' };
+  const { list, surveyPeers } = memberWith(failing);
+  expect(await list({})).toMatchObject({ value: { length: 2 } });
+  surveyPeers.mockResolvedValue([{ message: 'member m does not answer', isTooOld: false }]);
+  expect(await list({})).toMatchObject({ reason: { reason: 'MEMBER_UNREACHABLE' } });
+  surveyPeers.mockResolvedValue([peer]);
+  expect(await list({})).toMatchObject({ value: [] });
+});
+
 it('waits for a handover of partitions', async () => {
   const moving = { ...peer, partitions: partitions.slice(2), records: [] };
   expect(await memberWith(moving, peer).list()).toMatchObject({ value: { length: 2 } });

@@ -80,6 +80,8 @@ const movingNodes: PeerFailure = { message: 'some nodes have no owner at the mom
 export class NodeSelector {
   readonly #options: SelectorOptions;
   readonly #pager = new RecordPager();
+  /** True from the report of a failed write until the owners of all partitions report none. */
+  #isStoreBehind = false;
 
   constructor(options: SelectorOptions) {
     this.#options = options;
@@ -170,10 +172,11 @@ export class NodeSelector {
       read(records),
       surveyPeers?.({ selection: {}, conditions: [] }, peerTimeoutMs.partial),
     ]);
-    const isBehind =
-      records.storeError !== undefined ||
-      peers.some((peer) => 'writeError' in peer && peer.writeError !== undefined);
-    return isBehind ? undefined : result;
+    const surveys = peers.filter((peer) => 'partitions' in peer);
+    const hasFailed =
+      records.storeError !== undefined || surveys.some(({ writeError }) => writeError !== undefined);
+    if (hasFailed || coversAll([records, ...surveys])) this.#isStoreBehind = hasFailed;
+    return this.#isStoreBehind ? undefined : result;
   }
 
   /** The other members have about as many nodes as this one. */
@@ -220,10 +223,8 @@ export class NodeSelector {
       this.#options.surveyPeers?.(query, timeoutMs),
     ]);
     const surveys = [own, ...peers.filter((each) => 'partitions' in each)];
-    const partitions = surveys.flatMap((each) => each.partitions);
     // A member without partitions is not needed.
-    if (partitions.length === partitionCount && new Set(partitions).size === partitionCount)
-      return { surveys, gaps: [] };
+    if (coversAll(surveys)) return { surveys, gaps: [] };
     const failures = peers.filter((each) => 'isTooOld' in each);
     return { surveys, gaps: failures.length > 0 ? failures : [movingNodes] };
   }
@@ -265,6 +266,12 @@ export class NodeSelector {
   #profileNames(): string[] {
     return this.#options.profiles?.current.profiles.map(({ settings }) => settings.name) ?? [];
   }
+}
+
+/** Returns true if the owners have each partition exactly once. */
+function coversAll(owners: readonly Pick<Survey, 'partitions'>[]): boolean {
+  const partitions = owners.flatMap((each) => each.partitions);
+  return partitions.length === partitionCount && new Set(partitions).size === partitionCount;
 }
 
 function completenessOf(surveys: readonly Survey[]): Completeness {

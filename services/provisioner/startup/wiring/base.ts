@@ -19,7 +19,7 @@ import type { Dial, FirstContact } from '../../model/node-agent.js';
 import type { Tracer } from '../../model/trace.js';
 import { createMeters, type Meters } from '../../monitoring/metrics/metrics.js';
 import type { PolledSources } from '../../monitoring/problems/problems.js';
-import type { SurveyPeers } from '../../selection/selector.js';
+import type { NodeSelector, SurveyPeers } from '../../selection/selector.js';
 import type { DatabaseHealth } from '../../store/database-health.js';
 import type { KeyedStore } from '../../store/keyed-store.js';
 import type { NodeRecordStore } from '../../store/node-record-store.js';
@@ -95,6 +95,7 @@ export type Later = () => {
   readonly fleet: Fleet;
   readonly work: FleetWork | undefined;
   readonly planner: Planner;
+  readonly nodes: NodeSelector;
 };
 
 export function createBase(

@@ -92,12 +92,12 @@ function logIdOf({ recordedEvents }: Base): string {
 }
 
 /** Returns the access to the nodes' records that rollouts and content results share. */
-function recordAccess({
-  records,
-  profiles,
-}: Base): Pick<RolloutSite, 'records' | 'ownRecord' | 'isGone' | 'revision'> {
+function recordAccess(
+  { records, profiles }: Base,
+  later: Later,
+): Pick<RolloutSite, 'records' | 'ownRecord' | 'isGone' | 'revision'> {
   return {
-    records: (identities) => records.list({ identities }, '', identities.length),
+    records: (identities) => later().nodes.list({ identities }, '', identities.length),
     ownRecord: (identity) => records.get(identity as Identity),
     isGone: (identity) => {
       const record = records.get(identity as Identity);
@@ -109,7 +109,7 @@ function recordAccess({
 
 export function createContentResults(base: Base, later: Later): ContentResults {
   return new ContentResults({
-    ...recordAccess(base),
+    ...recordAccess(base, later),
     store: base.keyedStore,
     rollouts: new RolloutStore(base.keyedStore),
     planner: () => later().planner,
@@ -121,10 +121,11 @@ export function createRolloutSite(
   { dial, tunnels, timeouts }: Network,
   planner: Planner,
   results: ContentResults,
+  later: Later,
 ): RolloutSite & { readonly presence: PresenceProbe } {
   const { config, records, clock } = base;
   return {
-    ...recordAccess(base),
+    ...recordAccess(base, later),
     store: new RolloutStore(base.keyedStore),
     noteMissed: (identity, missedUpdate) => records.update(identity as Identity, () => ({ missedUpdate })),
     noteFailure: (identity, runId) => results.noteUpdate(identity, runId),
