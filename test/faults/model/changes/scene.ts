@@ -87,6 +87,8 @@ export class Scene {
 
   async addMachine(identity: string): Promise<void> {
     const { simulation, ledger, observer } = this;
+    // Signing takes real time, during which pending work would get ahead by a varying amount.
+    await simulation.advance(0);
     const token = await simulation.site.keys.token(Math.floor(simulation.clock.now() / 1_000), {
       maxUses: 1,
     });
