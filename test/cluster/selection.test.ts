@@ -85,7 +85,7 @@ test('selects the nodes of all members by profile, data, finding and exclusion, 
   await expect.poll(() => listed('--finding OUTDATED')).toEqual(named(2, 4, 6, 7, 8));
 });
 
-test('lists the current state of all nodes while their records cannot be written, and recovers it after a crash', async () => {
+test('lists the current state and holds rollouts while records cannot be written, and recovers from a crash', async () => {
   const site = await ClusterSite.start(postgres(), {}, [
     { name: 'web', match: { identity: '*' }, files: [{ path: 'motd', content: 'hello' }] },
   ]);
@@ -106,13 +106,23 @@ test('lists the current state of all nodes while their records cannot be written
   await site.addSwarm('late', numbers.length);
   const all = (health: string) => [...numbers, ...numbers].map(() => health);
   await expect.poll(healths).toEqual(all('NODE_HEALTH_WELL'));
-  expect(await slipway(['shutdown', '--all', '--yes'], { env })).toMatchObject({ code: 0 });
-  await expect.poll(healths).toEqual(all('NODE_HEALTH_INACTIVE'));
+  expect(await slipway(['shutdown', ...named(1)], { env })).toMatchObject({ code: 0 });
+  const withOneStopped = all('NODE_HEALTH_WELL').with(numbers.length, 'NODE_HEALTH_INACTIVE');
+  await expect.poll(healths).toEqual(withOneStopped);
   expect(await site.sql('select distinct state from $schema.node_records')).toEqual([{ state: 'CONFIRMED' }]);
+
+  const shutDownAll = (...flags: string[]) => slipway(['shutdown', '--all', '--yes', ...flags], { env });
+  expect(await shutDownAll('--wait', '2s')).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('recent changes are not written'),
+  });
+  const id = (await shutDownAll('--detach')).out.trim();
+  expect(await healths()).toEqual(withOneStopped);
 
   await Promise.all([a.end('SIGKILL'), b.end('SIGKILL')]);
   await site.sql('alter table $schema.node_records drop constraint unwritable');
   await a.start();
+  expect(await slipway(['rollout', 'show', id, '--follow'], { env })).toMatchObject({ code: 0 });
   await expect.poll(healths).toEqual(all('NODE_HEALTH_INACTIVE'));
 });
 

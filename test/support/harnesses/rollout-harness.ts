@@ -92,6 +92,7 @@ export class RolloutSite {
       }),
       fleet,
       records: async (identities) => identities.flatMap((identity) => this.records.get(identity) ?? []),
+      storedRecords: (identities) => context.records(identities),
       ownRecord: (identity) => this.records.get(identity),
       isGone: (identity) => !this.records.has(identity),
       noteMissed: (identity, missedUpdate) => this.change(identity, { missedUpdate }),

@@ -15,6 +15,8 @@ import type { RolloutStore } from './rollout-store.js';
 export interface RolloutSite {
   readonly store: RolloutStore;
   records(identities: readonly string[]): Promise<readonly NodeRecord[]>;
+  /** Reads the store after every owner has written its changes, so that no later read returns older records. */
+  storedRecords(identities: readonly string[]): Promise<readonly NodeRecord[] | Refusal>;
   /** Reads no store. Returns undefined if another member owns the node. */
   ownRecord(identity: string): NodeRecord | undefined;
   /** Returns true if this member owns the name, and it is retired or has no record. */

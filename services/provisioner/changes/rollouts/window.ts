@@ -179,7 +179,9 @@ export class Window {
     const { operation, waitMs } = this.#rollout;
     const now = this.#context.clock.monotonic();
     const sent = this.#inState('UNANSWERED', 'ACCEPTED', 'IRREVOCABLE');
-    const records = await this.#records(sent.map(({ identity }) => identity));
+    const records = byIdentity(
+      sent.length === 0 ? [] : await this.#context.records(sent.map(({ identity }) => identity)),
+    );
     for (const task of this.#tasks.values()) {
       const [record, claim] = [records.get(task.identity), task.held?.claim];
       const result = record && claim && operations[operation].resultOf(claim, record);
@@ -205,7 +207,14 @@ export class Window {
     if (due.length === 0) return;
     const locks = await all(due.filter(({ held }) => !held).map((task) => this.#lockOf(task)));
     // The records are read after the locks, so that they include the work of the previous holders.
-    const records = await this.#records(due.map(({ identity }) => identity));
+    const stored = await this.#context.storedRecords(due.map(({ identity }) => identity));
+    // Without current records, a node could be skipped wrongly, or its earlier work could pass for the result.
+    if ('reason' in stored) {
+      const dueAt = this.#context.clock.monotonic() + claimRetryMs;
+      for (const task of due) Object.assign(task, { refusal: stored, dueAt });
+      return;
+    }
+    const records = byIdentity(stored);
     await all(locks.map((lock) => this.#claim(lock, records.get(lock.task.identity))));
     if ((await fence()).stop) return;
     const remaining = due.filter(({ position }) => this.#tasks.has(position));
@@ -355,11 +364,10 @@ export class Window {
   #inState(...states: TaskState[]): Task[] {
     return [...this.#tasks.values()].filter(({ state }) => states.includes(state));
   }
+}
 
-  async #records(identities: readonly string[]): Promise<Map<string, NodeRecord>> {
-    const records = identities.length === 0 ? [] : await this.#context.records(identities);
-    return new Map(records.map((record) => [record.identity, record]));
-  }
+function byIdentity(records: readonly NodeRecord[]): Map<string, NodeRecord> {
+  return new Map(records.map((record) => [record.identity, record]));
 }
 
 function stateOf(held: StoredClaim | undefined): TaskState {

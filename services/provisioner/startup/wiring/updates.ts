@@ -1,5 +1,6 @@
 // Builds the updater, the tracking of installations and rollouts, and the delivery of CA statements.
 
+import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { ContentResults } from '../../changes/content-results.js';
 import type { RolloutSite } from '../../changes/rollouts/context.js';
@@ -10,6 +11,7 @@ import { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { RenewalSite } from '../../model/renewal-cause.js';
 import type { UpdateChecks } from '../../run/run-context.js';
 import { createUpdateRunner } from '../../run/runner.js';
+import { SelectionError } from '../../selection/selector.js';
 import { PresenceProbe } from '../../transport/presence.js';
 import { Acknowledger } from '../../updates/acknowledger.js';
 import { CaApproval } from '../../updates/ca-approval.js';
@@ -107,6 +109,21 @@ function recordAccess(
   };
 }
 
+async function storedRecords(
+  { records }: Base,
+  later: Later,
+  identities: readonly string[],
+): ReturnType<RolloutSite['storedRecords']> {
+  try {
+    await later().nodes.beginSnapshot();
+  } catch (error) {
+    if (!(error instanceof SelectionError)) return { reason: 'NOT_READY', message: messageOf(error) };
+    // A member before 0.5.0 cannot be asked to write its records.
+    if (error.reason !== 'MEMBER_TOO_OLD') return { reason: 'NO_OWNER', message: error.message };
+  }
+  return await records.list({ identities }, '', identities.length);
+}
+
 export function createContentResults(base: Base, later: Later): ContentResults {
   return new ContentResults({
     ...recordAccess(base, later),
@@ -126,6 +143,7 @@ export function createRolloutSite(
   const { config, records, clock } = base;
   return {
     ...recordAccess(base, later),
+    storedRecords: (identities) => storedRecords(base, later, identities),
     store: new RolloutStore(base.keyedStore),
     noteMissed: (identity, missedUpdate) => records.update(identity as Identity, () => ({ missedUpdate })),
     noteFailure: (identity, runId) => results.noteUpdate(identity, runId),
