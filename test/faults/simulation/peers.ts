@@ -1,4 +1,4 @@
-// Connects the members of a simulated cluster that publishes its profiles, with direct calls in place of the peer service.
+// Connects the members of a simulated cluster, with direct calls in place of the peer service.
 
 import { ClusterPlanPeers, parseShareRequest } from '../../../services/provisioner/api/cluster/plan-peers.js';
 import { parseQuery, peerSurveyor } from '../../../services/provisioner/api/cluster/surveys.js';

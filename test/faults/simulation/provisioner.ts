@@ -178,7 +178,7 @@ export class SimulatedProvisioner {
       const { name, leaseMs } = config.member;
       this.name = name;
       this.membership = new Membership({ store: options.ownership, name, leaseMs, instance, clock, log });
-      if (published) this.#peers = connectPeers({ ...options, membership: this.membership, clock });
+      this.#peers = connectPeers({ ...options, membership: this.membership, clock });
     }
     this.#provisioner = createProvisioner(
       config,
@@ -202,7 +202,8 @@ export class SimulatedProvisioner {
         membership: this.membership,
         recordStore: stores ? work.tracking(stores.records) : (storage?.records ?? new MemoryRecordStore()),
         keyedStore,
-        ...(this.#peers && { surveyPeers: this.#peers.surveyPeers, planPeers: this.#peers.planPeers }),
+        ...(this.#peers && { surveyPeers: this.#peers.surveyPeers }),
+        ...(this.#peers && published && { planPeers: this.#peers.planPeers }),
         recordedEvents: storage?.events ?? noRecordedEvents,
         subscribers: () => 0,
         onReadinessChange: () => {},

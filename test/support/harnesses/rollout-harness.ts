@@ -54,6 +54,8 @@ export class RolloutSite {
     },
   };
   obstacle: Obstacle | undefined;
+  /** Why the stored records are not current. */
+  recordsRefusal: Refusal | undefined;
   revision = 'r1';
   /** The current content of every node. */
   fingerprint = '';
@@ -92,7 +94,7 @@ export class RolloutSite {
       }),
       fleet,
       records: async (identities) => identities.flatMap((identity) => this.records.get(identity) ?? []),
-      storedRecords: (identities) => context.records(identities),
+      storedRecords: async (identities) => this.recordsRefusal ?? (await context.records(identities)),
       ownRecord: (identity) => this.records.get(identity),
       isGone: (identity) => !this.records.has(identity),
       noteMissed: (identity, missedUpdate) => this.change(identity, { missedUpdate }),

@@ -100,7 +100,9 @@ export class CatchUp {
     }
     if (found.size === 0 || (await fleet.obstacle('UPDATE'))) return new Map();
     await presence.probe([...found.keys()], (record, state) => state === 'CONNECTED' || found.delete(record));
-    return found;
+    // A rollout that cannot claim its nodes would stop, and then catch up no other node.
+    const names = [...found.keys()].map(({ identity }) => identity);
+    return names.length > 0 && 'reason' in (await this.#context.storedRecords(names)) ? new Map() : found;
   }
 
   async #decide(

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
+import { RolloutSite, refusal } from '../../../../test/support/harnesses/rollout-harness.js';
 import { formatFingerprint, frozen } from '../../model/fingerprint.js';
 
 describe('a frozen node', () => {
@@ -31,6 +31,25 @@ describe('a frozen node', () => {
     expect((await site.end(id)).results).toEqual({ a: 'SKIPPED FROZEN' });
     expect(site.records.get('a')?.missedUpdate).toBeUndefined();
   });
+});
+
+test('a returning node is caught up after the stored records have been out of date for long', async () => {
+  const site = new RolloutSite('a');
+  const checkIn = () =>
+    site.change('a', { checkIn: { at: site.clock.now(), trustedCas: [], caStatement: 0 } });
+  site.catchUpMs = 86_400_000;
+  site.fingerprint = 'profile.new..';
+  checkIn();
+  site.presence.a = 'OVERDUE';
+  const id = await site.member().start('UPDATE', { fingerprints: [site.fingerprint] });
+  await site.end(id);
+  delete site.presence.a;
+  site.recordsRefusal = refusal('NOT_READY');
+  await site.clock.advance(900_000);
+  site.recordsRefusal = undefined;
+  checkIn();
+  await site.clock.advance(60_000);
+  expect((await site.end(id)).results).toEqual({ a: 'SUCCEEDED' });
 });
 
 test.each([{ state: 'FAILED', reason: 'ACTIVATION_FAILED' }, 'NEVER'] as const)(

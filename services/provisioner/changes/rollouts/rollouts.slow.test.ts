@@ -167,6 +167,28 @@ describe('trouble in the provisioner', () => {
     },
   );
 
+  it('begins no node while the stored records are not current, and stops if that lasts', async () => {
+    const refuseFor = (ms: number) => (site: RolloutSite) => {
+      site.recordsRefusal = refusal('NOT_READY');
+      site.clock.setTimer(ms, () => {
+        site.recordsRefusal = undefined;
+      });
+    };
+    expect(await run(refuseFor(12_000))).toMatchObject({ state: 'FINISHED', untouched: '' });
+    expect(await run(refuseFor(86_400_000))).toMatchObject({ untouched: 'abcde', reason: 'NOT_READY' });
+  });
+
+  it('repeats an unanswered request while the stored records are not current', async () => {
+    const prepare = (site: RolloutSite) => {
+      site.answers.e = () => {
+        delete site.answers.e;
+        site.recordsRefusal = refusal('NOT_READY');
+        return refusal('OWNER_LOST');
+      };
+    };
+    expect(await run(prepare)).toMatchObject({ state: 'FINISHED', results: { e: 'SUCCEEDED' } });
+  });
+
   it.each([true, false])(
     'restarts a node once if its owner is lost (request executed: %s)',
     async (isExecuted) => {

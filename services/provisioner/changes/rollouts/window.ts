@@ -179,9 +179,7 @@ export class Window {
     const { operation, waitMs } = this.#rollout;
     const now = this.#context.clock.monotonic();
     const sent = this.#inState('UNANSWERED', 'ACCEPTED', 'IRREVOCABLE');
-    const records = byIdentity(
-      sent.length === 0 ? [] : await this.#context.records(sent.map(({ identity }) => identity)),
-    );
+    const records = await this.#records(sent);
     for (const task of this.#tasks.values()) {
       const [record, claim] = [records.get(task.identity), task.held?.claim];
       const result = record && claim && operations[operation].resultOf(claim, record);
@@ -206,16 +204,18 @@ export class Window {
     const { due } = this;
     if (due.length === 0) return;
     const locks = await all(due.filter(({ held }) => !held).map((task) => this.#lockOf(task)));
+    const records = await this.#records(due.filter(({ held }) => held));
     // The records are read after the locks, so that they include the work of the previous holders.
-    const stored = await this.#context.storedRecords(due.map(({ identity }) => identity));
-    // Without current records, a node could be skipped wrongly, or its earlier work could pass for the result.
+    const names = locks.map(({ task }) => task.identity);
+    const stored = names.length === 0 ? [] : await this.#context.storedRecords(names);
     if ('reason' in stored) {
+      // Without current records, a node could be skipped wrongly, or its earlier work could pass for the result.
       const dueAt = this.#context.clock.monotonic() + claimRetryMs;
-      for (const task of due) Object.assign(task, { refusal: stored, dueAt });
-      return;
+      for (const { task } of locks) Object.assign(task, { refusal: stored, dueAt });
+    } else {
+      for (const record of stored) records.set(record.identity, record);
+      await all(locks.map((lock) => this.#claim(lock, records.get(lock.task.identity))));
     }
-    const records = byIdentity(stored);
-    await all(locks.map((lock) => this.#claim(lock, records.get(lock.task.identity))));
     if ((await fence()).stop) return;
     const remaining = due.filter(({ position }) => this.#tasks.has(position));
     await all(
@@ -364,10 +364,12 @@ export class Window {
   #inState(...states: TaskState[]): Task[] {
     return [...this.#tasks.values()].filter(({ state }) => states.includes(state));
   }
-}
 
-function byIdentity(records: readonly NodeRecord[]): Map<string, NodeRecord> {
-  return new Map(records.map((record) => [record.identity, record]));
+  async #records(tasks: readonly Task[]): Promise<Map<string, NodeRecord>> {
+    const records =
+      tasks.length === 0 ? [] : await this.#context.records(tasks.map(({ identity }) => identity));
+    return new Map(records.map((record) => [record.identity, record]));
+  }
 }
 
 function stateOf(held: StoredClaim | undefined): TaskState {
