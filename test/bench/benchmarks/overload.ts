@@ -64,6 +64,7 @@ export async function measureOverload(
     let discoveryPid = (await stack.start('discovery')).pid;
     await stack.start('provisioner');
     fleet = await ReportingFleet.prepare(stack, { nodes, tls, groups });
+    fleet.lowerPriority();
     observer = await Observer.start({ stack, fleet, tls, discoveryPid: () => discoveryPid });
     const activeObserver = observer;
     const observe = async (name: PhaseName, ...args: Parameters<Observer['phase']>) => {

@@ -1,5 +1,6 @@
 // A fleet of nodes that only send reports, spread over several processes to stay within the open file limit.
 
+import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import type { Stack } from '../../../cli/demo/launch/stack.js';
 import type { FleetOptions } from '../options.js';
@@ -44,6 +45,14 @@ export class ReportingFleet {
     });
     for (const program of programs) await program.line();
     return new ReportingFleet(programs);
+  }
+
+  /**
+   * Keeps the nodes from taking CPU time from discovery, because real nodes have their own CPUs. Use it only on an idle
+   * machine: if other programs starve the nodes, their clock slows down and their leases expire.
+   */
+  lowerPriority(): void {
+    for (const { pid } of this.#programs) setPriority(pid, constants.priority.PRIORITY_LOW);
   }
 
   /** Makes all nodes report as soon as possible. */

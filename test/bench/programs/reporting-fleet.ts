@@ -4,7 +4,6 @@
 import { randomUUID, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
-import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
@@ -44,14 +43,9 @@ const startBatchSize = 20;
 
 const everyMs = 1_000;
 
-/** Lowest CPU priority. If the process gets too little CPU time, the nodes' clock slows down. */
-const niceness = 19;
-
 if (process.argv.length > 2) await start(JSON.parse(process.argv[2] ?? ''));
 
 async function start(plan: FleetPlan): Promise<void> {
-  // Real nodes have their own CPUs, so simulated nodes must not take CPU time from discovery.
-  setPriority(niceness);
   useGroups(plan.groups);
   const { nodes, tls, tokenFile, listen } = plan;
   const secrets = await readNodeSecrets({ tokenFile, secretFile: undefined }, systemClock, silentLogger());
