@@ -41,18 +41,18 @@ test(`the totals of ${nodes} mixed nodes match their disks, after kills and afte
   };
   await until(isSettled, { what: 'the records match the disks', timeoutMs: 400_000 }).catch(() => {});
   expect(problems).toEqual([]);
-  const confirmed = (await fleetOf(stack, '--state', 'confirmed')).records;
 
-  // Without discovery, only the stored records can give the answer.
-  await stack.end('provisioner', 'SIGKILL');
+  // Without discovery, no check-in changes a record, and after the kill only the stored records can give the answer.
   await stack.end('discovery');
+  const confirmed = confirmedIn(await fleetOf(stack));
+  await stack.end('provisioner', 'SIGKILL');
   await stack.start('provisioner', { untilReady: false });
   await until(async () => (await operate(stack, ['status'])).code === 0, {
     what: 'the provisioner is back',
     timeoutMs: 60_000,
   });
   const fleet = await fleetOf(stack);
-  expect(fleet.records.filter(({ state }) => state === 'NODE_STATE_CONFIRMED')).toEqual(confirmed);
+  expect(confirmedIn(fleet)).toEqual(confirmed);
   expect(fleet.records.filter(({ state }) => state === 'NODE_STATE_RUNNING')).toEqual([]);
   expect(totalsProblems(fleet)).toEqual([]);
 
@@ -95,6 +95,13 @@ test(`reprovisioning ${rolled} nodes with a broken helper stops after the first 
   expect(await operate(stack, ['provision', '--reason', 'helper-exit', '--yes'])).toMatchObject({ code: 0 });
   expect(stateProblems(await nodesOnDisk(stack))).toEqual([]);
 });
+
+/** Omits `updatedAt`, because a replayed event sets it to the time at which the log received that event. */
+function confirmedIn({ records }: FleetJson) {
+  return records
+    .filter(({ state }) => state === 'NODE_STATE_CONFIRMED')
+    .map((record) => ({ ...record, updatedAt: undefined }));
+}
 
 /** Compares each record with its node's persona and disk. Nodes that can never succeed must have failed once. */
 async function problemsOf(stack: Stack, fleet: FleetJson): Promise<string[]> {
