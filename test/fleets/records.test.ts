@@ -75,7 +75,8 @@ test(`reprovisioning ${rolled} nodes with a broken helper stops after the first 
   const stack = await prepareStack({
     nodes: rolled,
     helper,
-    provisioner: { restart_splay: '0s' },
+    // The backoff grows with the interval. Prompt retries of the failed nodes would open the helper's breaker.
+    provisioner: { restart_splay: '0s', interval: '15m' },
   });
   await stack.startAll();
   await untilConfirmed(stack, rolled);
