@@ -13,7 +13,7 @@ export interface PartitionHandler {
   stop(partitions: readonly number[]): void;
   /** Returns the stopped partitions that still have an active run. */
   busy(): ReadonlySet<number>;
-  /** Resolves when the events are stored, and the records unless their write has failed. The next owner replays the events. */
+  /** Stores the events and the records. A failed write of records does not reject, because the next owner replays the events. */
   flush(): Promise<void>;
   /** Discards the partitions' cached and unwritten state. */
   forget(partitions: readonly number[]): void;

@@ -168,6 +168,7 @@ export class NodeSelector {
   ): Promise<T | undefined> {
     const { records, surveyPeers } = this.#options;
     if (ownerFiltersOf(selection).length > 0) return undefined;
+    // A query with no conditions only asks each member whether its last write failed.
     const [result, peers = []] = await Promise.all([
       read(records),
       surveyPeers?.({ selection: {}, conditions: [] }, peerTimeoutMs.partial),

@@ -362,7 +362,7 @@ export class NodeRecords implements EventSink {
   async #write(): Promise<void> {
     const { store, events, clock, log } = this.#options;
     const losses = this.#losses;
-    // The next owner of a partition may end a write or a prune before its check.
+    // A partition's next owner may end this member's database session, which raises another kind of error.
     const isCancelled = (error: unknown) => error instanceof OwnershipError || this.#losses !== losses;
     const identities = this.#unwritten;
     const touched = [...this.#touched]
