@@ -15,6 +15,7 @@ import { ChannelPool } from './channel-pool.js';
 import type { Identity } from './identity.js';
 import { assertRestoredSite, whyOtherSite } from './restore-check.js';
 import type { Settings, SettingsSources } from './settings.js';
+import { stalenessOf } from './staleness.js';
 
 /** A method of a generated service definition, such as `FleetServiceService.getFleetTotals`. */
 export interface Method<Req, Res> {
@@ -27,6 +28,7 @@ export interface Method<Req, Res> {
 const readOnlyMethod = /\/(?:Get|List)\w+$/;
 
 const { getStatus } = ProvisionerServiceService;
+const staleWarningIntervalMs = 60_000;
 
 export class Transport {
   readonly addresses: readonly string[];
@@ -39,6 +41,8 @@ export class Transport {
   #preferred = 0;
   #filesVersion = 0;
   #hasWarned = false;
+  /** Monotonic milliseconds. */
+  #staleWarningDueAt = Number.NEGATIVE_INFINITY;
 
   private constructor({ addresses, restore }: Settings, warn: SettingsSources['warn'], identity?: Identity) {
     this.addresses = addresses;
@@ -103,6 +107,7 @@ export class Transport {
         isRepeatable = readOnlyMethod.test(method.path);
         const response = await this.#callAt(address, method, request, timeoutMs);
         if (method.path === getStatus.path) this.#warnIfOtherSite(address, response as GetStatusResponse);
+        this.#warnIfStale(response);
         return response;
       } catch (error) {
         if (!(error instanceof RpcError)) throw error;
@@ -174,6 +179,13 @@ export class Transport {
   async #checkRestore(address: string, timeoutMs: number): Promise<void> {
     if (this.#restore === undefined) return;
     assertRestoredSite(this.#restore, address, await this.#callAt(address, getStatus, {}, timeoutMs));
+  }
+
+  #warnIfStale(response: unknown): void {
+    const message = stalenessOf(response);
+    if (message === undefined || systemClock.monotonic() < this.#staleWarningDueAt) return;
+    this.#staleWarningDueAt = systemClock.monotonic() + staleWarningIntervalMs;
+    this.#warn(message);
   }
 
   #warnIfOtherSite(address: string, answer: GetStatusResponse): void {

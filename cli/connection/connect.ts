@@ -14,6 +14,7 @@ import { printable } from '../../shared/telemetry/printable.js';
 import type { FilterOptions } from '../options/node-filter.js';
 import type { Terminal } from '../terminal.js';
 import { awaitingAssessment } from './assessment.js';
+import { awaitingCurrentRecords } from './current-records.js';
 import { toCommandError } from './failure.js';
 import { type ConnectionOptions, flagOf, type Peer, resolveTarget, type Target } from './options.js';
 
@@ -30,6 +31,8 @@ export interface Connection<Service> {
 interface SelectionOptions extends Pick<FilterOptions, 'health' | 'finding' | 'data'> {
   /** Set by a view that says itself if its result is incomplete. */
   readonly allowIncomplete?: boolean;
+  /** Set by a command that changes nodes: how long a call may wait for records that are known to be current. */
+  readonly recordsWaitMs?: number;
 }
 
 // Each function calls `use` with a connection to one service, and then closes the connection.
@@ -60,12 +63,15 @@ function connector<Service>(client: Service, peer: Peer) {
       });
     const waits =
       (options.health ?? options.finding ?? options.data) !== undefined && !options.allowIncomplete;
+    const { recordsWaitMs } = options;
+    const assessed = waits ? awaitingAssessment(call, terminal) : call;
     try {
       return await use({
         client,
         target,
         transport,
-        call: waits ? awaitingAssessment(call, terminal) : call,
+        call:
+          recordsWaitMs === undefined ? assessed : awaitingCurrentRecords(assessed, recordsWaitMs, terminal),
       });
     } finally {
       transport.close();

@@ -13,7 +13,6 @@ import { CommandError, exitCodes, UsageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
 import { type Connection, withProvisioner } from './connect.js';
 import { isUnimplemented } from './extra.js';
-import type { ConnectionOptions } from './options.js';
 
 type Caller = Pick<Connection<unknown>, 'call'>;
 
@@ -24,7 +23,7 @@ const minPrefixLength = 4;
 
 /** Like withProvisioner, but names the remedy if the provisioner is too old. */
 export function withRevisions(
-  options: ConnectionOptions,
+  options: Parameters<typeof withProvisioner>[0],
   terminal: Terminal,
   use: (connection: Connection<ProvisionerServiceService>) => Promise<void>,
 ): Promise<void> {

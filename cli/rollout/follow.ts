@@ -61,7 +61,7 @@ const unreachableReasons = ['STOPPING', 'NO_OWNER'];
 
 /** Like withProvisioner, but names the remedy if the provisioner is too old. */
 export function withRollouts(
-  options: ConnectionOptions,
+  options: Parameters<typeof withProvisioner>[0],
   terminal: Terminal,
   use: Parameters<typeof withProvisioner<void>>[2],
 ): Promise<void> {

@@ -51,6 +51,23 @@ async function setUp(plans: readonly PlanResult[], skipReason = 'UNCHANGED', ove
 
 const { CHANGED, UNCHANGED, REFUSED, FAILED, UNKNOWN } = PlanResult;
 
+it.each([
+  ['waits for a current list', 1, { code: 0, out: 'r1\n' }, 1],
+  ['starts nothing from a list that stays out of date', 9, { code: 4, out: '' }, 0],
+])('%s', async (_, staleLists, expected, rollouts) => {
+  let lists = 0;
+  const list = answering(() =>
+    ListNodeRecordsResponse.create({
+      records: [{ identity: 'n0', state: NodeState.CONFIRMED }],
+      whyStale: lists++ < staleLists ? 'member b does not answer' : undefined,
+    }),
+  );
+  const { run, started } = await setUp([CHANGED], '', { fleet: { listNodeRecords: list.handler } });
+  const result = await run('update', '--all', '--yes', '--detach', '--wait', '1s');
+  expect(result).toMatchObject({ ...expected, err: expect.stringContaining('member b does not answer') });
+  expect(started).toHaveLength(rollouts);
+});
+
 it('leaves out the nodes that an update would not change or that would be refused, unless it is forced', async () => {
   const { run, started } = await setUp([UNCHANGED, CHANGED, REFUSED, FAILED, UNKNOWN, UNCHANGED]);
   const { code, out, err } = await run('update', '--all', '--yes', '--detach');

@@ -163,7 +163,9 @@ export async function runRollout(invocation: Invocation, terminal: Terminal): Pr
   if (identity !== undefined && flags.all) throw new UsageError('pass either an ID or --all, not both');
   if (flags.address !== undefined)
     throw new UsageError('--address applies only to one ID without filters or rolling options');
-  await withRollouts(flags, terminal, (provisioner) => selectAndRoll(invocation, provisioner, terminal));
+  await withRollouts({ ...flags, recordsWaitMs: waitMsOf(flags) }, terminal, (provisioner) =>
+    selectAndRoll(invocation, provisioner, terminal),
+  );
 }
 
 /** Returns the nodes that match, without retired ones and those before --from. @throws CommandError */

@@ -1,15 +1,16 @@
 // Tests the filters that the owners of nodes evaluate, in a cluster of two members.
 
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { connect } from '../../client/index.js';
 import { untilBalanced } from '../support/e2e/cluster.js';
 import { operatorEnvironment } from '../support/e2e/fleet-command.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
+import { FaultProxy } from '../support/fault-proxy.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 import { ClusterSite } from './support/site.js';
 
@@ -124,6 +125,54 @@ test('lists the current state and holds rollouts while records cannot be written
   await a.start();
   expect(await slipway(['rollout', 'show', id, '--follow'], { env })).toMatchObject({ code: 0 });
   await expect.poll(healths).toEqual(all('NODE_HEALTH_INACTIVE'));
+});
+
+test('shows no node as well, and selects none, while its owner keeps its lease but does not answer', async () => {
+  const site = await ClusterSite.start(postgres(), {}, [
+    { name: 'web', match: { identity: '*' }, files: [{ path: 'motd', content: 'hello' }] },
+  ]);
+  const { member: a } = await site.addMember('a');
+  const { member: b } = await site.addMember('b');
+  const linkToB = await FaultProxy.start({ target: b.address });
+  onTestFinished(() => linkToB[Symbol.asyncDispose]());
+  const settings = parse(readFileSync(b.configFile, 'utf8'));
+  settings.cluster.advertise = linkToB.address;
+  writeFileSync(b.configFile, stringify(settings));
+  await Promise.all([a.start(), b.start()]);
+  await untilBalanced([a, b]);
+  await site.addSwarm('node', numbers.length);
+  const run = (line: string, { address } = a) =>
+    slipway(line.split(' '), { env: { ...operatorEnvironment(site.stack), SLIPWAY_PROVISIONER: address } });
+  const well = async () =>
+    JSON.parse((await run('fleet --json')).out)
+      .records.filter(({ health }: { health: string }) => health === 'NODE_HEALTH_WELL')
+      .map(({ identity }: { identity: string }) => identity);
+  await expect.poll(well).toEqual(named(...numbers));
+
+  linkToB.set({ kind: 'BLACK_HOLE' });
+  const ofA = await well();
+  const [ofB] = named(...numbers).filter((name) => !ofA.includes(name));
+  expect(ofA).not.toEqual([]);
+  await site.sql('alter table $schema.node_records add constraint unwritable check (false) not valid');
+  expect(await run(`shutdown ${ofB}`, b)).toMatchObject({ code: 0 });
+  expect(await well()).toEqual(ofA);
+  const warning = expect.stringContaining('out of date or missing: member b does not answer');
+  expect(await run('fleet')).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('out of date'),
+    err: warning,
+  });
+  for (const line of ['fleet --state shut-down --csv', 'plan'])
+    expect(await run(line)).toMatchObject({ code: 0, err: warning });
+  for (const command of ['update', 'restart'])
+    expect(await run(`${command} --all --yes --wait 1s`)).toMatchObject({ code: 4, err: warning });
+
+  await site.sql('alter table $schema.node_records drop constraint unwritable');
+  const waiting = run('restart --all --dry-run');
+  linkToB.set({ kind: 'RESET' });
+  linkToB.set({ kind: 'PASS' });
+  expect(await waiting).toMatchObject({ code: 0, out: expect.stringContaining('Selected 8 nodes') });
+  await expect.poll(well).toEqual(named(...numbers).filter((name) => name !== ofB));
 });
 
 test('waits for the slow assessments of all members, but not for nodes that are switched off', async () => {

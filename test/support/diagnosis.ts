@@ -44,6 +44,7 @@ export function sourcesOf(
     flush: async () => {},
     writeError: undefined,
     storeError: undefined,
+    isWriteDelayed: false,
     size: 0,
   };
   const site = watchOf(clock);

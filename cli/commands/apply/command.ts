@@ -13,7 +13,7 @@ import { findRevision, revisionTimeout, withRevisions } from '../../connection/r
 import { hasFilter } from '../../options/node-filter.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { checkLeftOutNodes } from '../../rollout/service-findings.js';
-import { addRolloutOptions, addUpdateOptions } from '../../rollout/start.js';
+import { addRolloutOptions, addUpdateOptions, waitMsOf } from '../../rollout/start.js';
 import { readCheckedCheckout } from '../../site/git/checked-checkout.js';
 import { defaultProfilesFile } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
@@ -62,7 +62,7 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
         throw new UsageError('--undo needs the ID of a change; "slipway profiles history" lists them');
       const local =
         (flags.revision ?? flags.undo) === undefined ? await readLocal(path, terminal) : undefined;
-      await withRevisions(flags, terminal, (provisioner) =>
+      await withRevisions({ ...flags, recordsWaitMs: waitMsOf(flags) }, terminal, (provisioner) =>
         run(local, { flags, args, provisioner, terminal: { ...terminal, shownWarnings: new Set() } }),
       );
     },

@@ -23,12 +23,13 @@ export function planTimeoutMs(call: { getDeadline(): Deadline }): number {
 
 /** @param listed the page's nodes that the caller receives */
 export function toWirePlan(
-  { nodes, isLast, ...page }: PlanPage,
+  { nodes, isLast, staleness, ...page }: PlanPage,
   filter: NodeSelection,
   listed = nodes,
 ): PlanNodesResponse {
   return {
     ...page,
+    whyStale: staleness?.why,
     nodes: listed.map(toWireNodePlan),
     appliedFilters: ownerFiltersOf(filter),
     nextPageToken: isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? ''),

@@ -32,6 +32,7 @@ import {
   type RecordedUpdate,
 } from '../model/node-record.js';
 import { ownerFiltersOf } from '../model/node-selection.js';
+import { partitionOf } from '../model/partition.js';
 import type { Completeness, NodeSelector } from '../selection/selector.js';
 import { pageSizeArgument, parseRequest } from './arguments.js';
 import { toFleetHealth, toWireFinding } from './convert-findings.js';
@@ -70,7 +71,12 @@ export async function listNodeRecords(
     ? nodes.listSorted(filter, order, after, pageSize + 1, completeness)
     : nodes.list(filter, after?.identity ?? '', pageSize + 1, completeness);
   const found = await listing.catch(throwFailure);
-  const diagnose = await site.current(await nodes.staleElsewhere(found));
+  const { unassessed, staleness } = completeness;
+  const diagnose = await site.current({
+    staleElsewhere: await nodes.staleElsewhere(found),
+    whyStale: ({ identity }) =>
+      staleness?.currentPartitions.has(partitionOf(identity)) ? undefined : staleness?.why,
+  });
   const page = found.slice(0, pageSize).map((record) => toWireRecord(record, diagnose(record), clock.now()));
   const records = page.slice(
     0,
@@ -78,7 +84,8 @@ export async function listNodeRecords(
   );
   const last = records.length < found.length ? found[records.length - 1] : undefined;
   return {
-    ...completeness,
+    unassessed,
+    whyStale: staleness?.why,
     records,
     nextPageToken: last === undefined ? '' : pageTokenAfter(last, order),
     ...(filter.expiresBy !== undefined && { expiryFiltered: true }),
@@ -107,7 +114,8 @@ export async function getFleetTotals(
       advice: renderAdvice(findCause(reason)?.remedy ?? [], circumstancesOf(site.traits)),
     }));
   return {
-    ...completeness,
+    unassessed: completeness.unassessed,
+    whyStale: completeness.staleness?.why,
     total: sum(() => true),
     states: nodeStates.map((state) => ({
       state: NodeState[state],

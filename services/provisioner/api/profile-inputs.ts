@@ -62,7 +62,13 @@ export async function listProfileInputs(
     }
     const isLast = nodes.length === found.length;
     const nextPageToken = isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? '');
-    return { ...completeness, nodes, nextPageToken, appliedFilters: ownerFiltersOf(filter) };
+    return {
+      unassessed: completeness.unassessed,
+      whyStale: completeness.staleness?.why,
+      nodes,
+      nextPageToken,
+      appliedFilters: ownerFiltersOf(filter),
+    };
   } catch (cause) {
     throw selectionFailure('read the stored inputs', cause);
   }

@@ -65,6 +65,13 @@ export function conditionUnknown(subject: Subject): Detected {
 
 export function beingChecked(subject: Subject): Detected {
   const { record, condition, site, now } = subject;
+  const whyStale = site.whyStale?.(record);
+  if (whyStale !== undefined)
+    return {
+      cause: 'has a record that may be out of date',
+      details: whyStale,
+      advice: 'Run "slipway cluster" to check the members',
+    };
   if (condition === undefined) return undefined;
   if (hasUncertainFiles(record) || replacementOf(record, site, now) !== undefined) return undefined;
   const cause = 'is being compared with what the site would deliver';

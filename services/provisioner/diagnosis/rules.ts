@@ -357,7 +357,7 @@ const table = {
     health: 'WAITING',
     title: 'being checked',
     meaning:
-      "The node or the site has changed, and the provisioner has yet to compare them. After a change of the site, the node keeps its earlier condition until then. A new configuration is compared at the node's next check-in",
+      "The node or the site has changed, and the provisioner has yet to compare them. After a change of the site, the node keeps its earlier condition until then. A new configuration is compared at the node's next check-in. In a cluster, a list also shows it while the member that owns the node does not answer, because the stored record may be out of date",
     advice: 'Wait, or run "slipway plan NAME" to compare it now',
     groupAdvice: 'Wait until the provisioner has compared them',
     isPlanResult: true,

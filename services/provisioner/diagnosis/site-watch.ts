@@ -14,6 +14,12 @@ export interface RolloutState extends Pick<SiteState, 'missedUpdates' | 'queuedI
   readonly running?: readonly string[];
 }
 
+/** The state of listed nodes that other members own. */
+export interface ListState extends Pick<SiteState, 'whyStale'> {
+  /** The nodes that await an assessment at their owners. */
+  readonly staleElsewhere?: ReadonlySet<Identity>;
+}
+
 export interface SiteWatchOptions {
   /** Never rejects. */
   readonly listRefusals: (query: RefusalQuery) => Promise<RefusalList>;
@@ -59,18 +65,15 @@ export class SiteWatch {
     this.traits = options.traits;
   }
 
-  /**
-   * Returns a function that diagnoses with the cached state.
-   *
-   * @param staleElsewhere the nodes that await an assessment at other members
-   */
-  cached(staleElsewhere?: ReadonlySet<Identity>): Diagnose {
+  /** Returns a function that diagnoses with the cached state. */
+  cached({ staleElsewhere, whyStale }: ListState = {}): Diagnose {
     const assessor = this.#options.assessor?.();
     const site = {
       ...this.#rollouts,
       ...this.#refused,
       awaitsAssessment: (record: NodeRecord) =>
         Boolean(assessor?.isStale(record) || staleElsewhere?.has(record.identity)),
+      whyStale,
       ...this.#siteWide(),
     };
     const now = this.#options.clock.now();
@@ -78,9 +81,9 @@ export class SiteWatch {
   }
 
   /** Like {@link cached}, after a refresh if one is due. Never rejects. */
-  async current(staleElsewhere?: ReadonlySet<Identity>): Promise<Diagnose> {
+  async current(list?: ListState): Promise<Diagnose> {
     await Promise.all([this.#refresh(), this.#options.assessor?.().prepareView()]);
-    return this.cached(staleElsewhere);
+    return this.cached(list);
   }
 
   /** False if the last refresh has failed, or one is slow, so that some findings can be missing. */

@@ -39,6 +39,8 @@ export interface SiteState {
   queuedIn(identity: string): string | undefined;
   /** Returns true if the node's inputs have changed since its stored assessment. */
   awaitsAssessment?(record: NodeRecord): boolean;
+  /** Returns why the record, which was read from the store, may be out of date. */
+  readonly whyStale?: ((record: NodeRecord) => string | undefined) | undefined;
   readonly areProfilesInvalid: boolean;
   readonly traits?: SiteTraits | undefined;
   /** True while the helper's circuit breaker is open. */

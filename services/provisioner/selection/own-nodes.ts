@@ -45,14 +45,16 @@ export interface Survey {
   readonly isLoading?: boolean;
   /** The nodes among `conditions` that are being checked, or whose new condition is not in the store yet. */
   readonly stale?: readonly Identity[];
-  /** Why a flush failed or, in answer to `conditions`, why the last write did. */
+  /** Why a flush failed. */
   readonly writeError?: string | undefined;
+  /** In answer to `conditions`: set if the store lacks recent changes. Members before 0.7.0 omit it. */
+  readonly writes?: 'FAILING' | 'DELAYED' | undefined;
 }
 
 export interface OwnNodesOptions {
   readonly records: Pick<
     NodeRecords,
-    'get' | 'all' | 'size' | 'partitions' | 'flush' | 'writeError' | 'storeError'
+    'get' | 'all' | 'size' | 'partitions' | 'flush' | 'writeError' | 'storeError' | 'isWriteDelayed'
   >;
   readonly site: Pick<SiteWatch, 'current' | 'cached' | 'isComplete'>;
   readonly profiles?: Pick<ProfileSource, 'current' | 'awaitReload'> | undefined;
@@ -125,17 +127,18 @@ async function awaitRecentEdit(
   return isLoaded;
 }
 
+/** Reports whether the store has this process's recent changes. */
+export function surveyWrites(records: OwnNodesOptions['records']): Survey {
+  const survey = { partitions: records.partitions, revision: '', usedProfiles: [], records: [] };
+  if (records.storeError !== undefined) return { ...survey, writes: 'FAILING' };
+  return records.isWriteDelayed ? { ...survey, writes: 'DELAYED' } : survey;
+}
+
 async function checkConditions(
   { records, site }: OwnNodesOptions,
   conditions: readonly StoredCondition[],
 ): Promise<Survey> {
-  const survey = {
-    partitions: records.partitions,
-    revision: '',
-    usedProfiles: [],
-    records: [],
-    writeError: records.storeError,
-  };
+  const survey = surveyWrites(records);
   if (conditions.length === 0) return survey;
   const diagnose = await site.current();
   const isStale = ([identity, condition]: StoredCondition): boolean => {

@@ -9,9 +9,10 @@ import { SiteWatch } from '../diagnosis/site-watch.js';
 import type { NodeSelection } from '../model/node-selection.js';
 import { partitionCount } from '../model/partition.js';
 import { MemoryRecordStore } from '../store/local/memory-record-store.js';
+import type { PeerFailure } from './coverage.js';
 import { HealthCache } from './health-cache.js';
 import type { Query, Survey } from './own-nodes.js';
-import { type Completeness, NodeSelector, type PeerFailure } from './selector.js';
+import { type Completeness, NodeSelector } from './selector.js';
 import { mergeSummaries } from './summary.js';
 
 const partitions = Array.from({ length: partitionCount }, (_, index) => index);
@@ -34,6 +35,7 @@ function memberWith(...answers: (Survey | PeerFailure)[]) {
     flush: vi.fn(async () => {}),
     writeError: undefined as string | undefined,
     storeError: undefined as string | undefined,
+    isWriteDelayed: false,
   });
   const surveyPeers = vi.fn(async () => (answers.length > 1 ? answers.splice(0, 1) : answers));
   const log = { logId: 'log', sequence: 7 };
@@ -41,8 +43,8 @@ function memberWith(...answers: (Survey | PeerFailure)[]) {
   const site = watchOf(clock);
   const health = new HealthCache({ records, site, clock });
   const selector = new NodeSelector({ records, site, health, clock, surveyPeers, logPosition });
-  const list = async (selected: NodeSelection = selection) => {
-    const result = Promise.allSettled([selector.list(selected, '', 10)]);
+  const list = async (selected: NodeSelection = selection, completeness?: Completeness) => {
+    const result = Promise.allSettled([selector.list(selected, '', 10, completeness)]);
     await clock.advance(10_000);
     return (await result)[0];
   };
@@ -61,13 +63,13 @@ it("merges the members' nodes in order", async () => {
 it.each([
   ['no member', undefined, undefined, ['stored']],
   ['this member', 'timeout', undefined, ['a', 'b']],
-  ['another member', undefined, 'timeout', ['a', 'b']],
+  ['another member', undefined, 'FAILING' as const, ['a', 'b']],
 ])('lists and counts the current records if %s fails to write them', async (_, own, other, expected) => {
   const summary = {
     ...mergeSummaries([]),
     cells: [{ state: 'CONFIRMED', reason: '', profile: '', health: 'WELL', count: 1 } as const],
   };
-  const { selector, records } = memberWith({ ...peer, summary, writeError: other });
+  const { selector, records } = memberWith({ ...peer, summary, writes: other });
   await records.write({ records: [nodeRecord('stored')], position: { logId: '', sequence: 0 }, partitions });
   records.storeError = own;
   const order = { key: 'state', descending: false } as const;
@@ -86,7 +88,7 @@ it('refuses a list if the store lacks changes and a member does not answer', asy
 });
 
 it('does not return to the store just because the member that failed to write has stopped answering', async () => {
-  const failing = { ...peer, writeError: 'timeout' };
+  const failing = { ...peer, writes: 'FAILING' } as const;
   const { list, surveyPeers } = memberWith(failing);
   expect(await list({})).toMatchObject({ value: { length: 2 } });
   surveyPeers.mockResolvedValue([{ message: 'member m does not answer', isTooOld: false }]);
@@ -94,6 +96,34 @@ it('does not return to the store just because the member that failed to write ha
   surveyPeers.mockResolvedValue([peer]);
   expect(await list({})).toMatchObject({ value: [] });
 });
+
+const silent = { message: 'member m does not answer', isTooOld: false };
+const delayed = { ...peer, writes: 'DELAYED' } as const;
+const unowned = { ...peer, partitions: partitions.slice(2) };
+
+it.each([
+  ['all writes keep up', false, [peer], ['stored'], undefined],
+  ['its own write is delayed', true, [peer], ['a', 'b'], undefined],
+  ["another member's write is delayed", false, [delayed], ['a', 'b'], undefined],
+  ['a partition changes its owner', false, [unowned, peer], ['stored'], undefined],
+  ['a partition stays without an owner', false, [unowned], ['stored'], [0, ...unowned.partitions]],
+  ['a member does not answer', false, [silent], ['stored'], [0]],
+  ['a member does not answer and its own write is delayed', true, [silent], ['stored'], []],
+])(
+  'lists current records, or says which are current, if %s',
+  async (_, isDelayed, answers, names, current) => {
+    const { list, records } = memberWith(...answers);
+    await records.write({
+      records: [nodeRecord('stored')],
+      position: { logId: '', sequence: 0 },
+      partitions,
+    });
+    records.isWriteDelayed = isDelayed;
+    const completeness: Completeness = {};
+    expect(await list({}, completeness)).toMatchObject({ value: names.map((identity) => ({ identity })) });
+    expect(completeness.staleness?.currentPartitions).toEqual(current && new Set(current));
+  },
+);
 
 it('waits for a handover of partitions', async () => {
   const moving = { ...peer, partitions: partitions.slice(2), records: [] };

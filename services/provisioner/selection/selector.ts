@@ -11,10 +11,10 @@ import type { NodeRecords } from '../history/records/node-records.js';
 import type { RecordOrder, SortCursor } from '../model/node-order.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { type NodeSelection, ownerFiltersOf } from '../model/node-selection.js';
-import { partitionCount } from '../model/partition.js';
 import { firstInOrder, type Page, RecordPager } from '../store/local/record-order.js';
 import { StoreError } from '../store/log-store.js';
 import type { LogPosition, RecordCount } from '../store/node-record-store.js';
+import { type Coverage, coverageOf, peerTimeoutMs, retries, type SurveyPeers } from './coverage.js';
 import {
   needsDiagnosis,
   type OwnNodesOptions,
@@ -22,16 +22,8 @@ import {
   type Survey,
   surveyOwnNodes,
 } from './own-nodes.js';
+import { type Staleness, StoreReader } from './store-reader.js';
 import { mergeSummaries, type Summary } from './summary.js';
-
-/** Why another member gave no survey. */
-export interface PeerFailure {
-  readonly message: string;
-  readonly isTooOld: boolean;
-}
-
-/** Asks every other live member. Never rejects. */
-export type SurveyPeers = (query: Query, timeoutMs: number) => Promise<readonly (Survey | PeerFailure)[]>;
 
 export interface SelectorOptions extends OwnNodesOptions {
   readonly records: OwnNodesOptions['records'] & Pick<NodeRecords, 'list' | 'listSorted' | 'count'>;
@@ -56,35 +48,26 @@ export class SelectionError extends Error {
   }
 }
 
-/** A list or a count sets `unassessed` here if its result depends on assessments that are not complete. */
+/** Receives the limits of a list or a count that users see. */
 export interface Completeness {
+  /** Set if the result depends on assessments that are not complete. */
   unassessed?: number;
+  staleness?: Staleness;
 }
 
-interface Surveys {
-  readonly surveys: readonly Survey[];
-  /** Empty if the surveys cover each node exactly once. */
-  readonly gaps: readonly PeerFailure[];
-}
-
-/** A summary can be incomplete, and must not hold up the status that reports a member's fault. */
-const peerTimeoutMs = { complete: 8_000, partial: 2_000 };
 /** Three times the measured time, to allow for a busy member. */
 const countMsPerNode = 0.02;
-/** Covers a handover of partitions, but not the expiry of a lost member's lease. */
-const retries = { withinMs: 3_000, intervalMs: 250 };
 const byIdentity: RecordOrder = { key: 'identity', descending: false };
-const movingNodes: PeerFailure = { message: 'some nodes have no owner at the moment', isTooOld: false };
 
 /** Methods reject with a SelectionError or the store's error. */
 export class NodeSelector {
   readonly #options: SelectorOptions;
   readonly #pager = new RecordPager();
-  /** True from the report of a failed write until the owners of all partitions report none. */
-  #isStoreBehind = false;
+  readonly #store: StoreReader;
 
   constructor(options: SelectorOptions) {
     this.#options = options;
+    this.#store = new StoreReader(options);
   }
 
   /** Returns up to `limit` nodes whose identity is greater than `after`, in ascending order. */
@@ -94,7 +77,9 @@ export class NodeSelector {
     limit: number,
     completeness?: Completeness,
   ): Promise<NodeRecord[]> {
-    const stored = await this.#fromStore(selection, (records) => records.list(selection, after, limit));
+    const stored = await this.#fromStore(selection, completeness, (records) =>
+      records.list(selection, after, limit),
+    );
     const cursor = after === '' ? undefined : { value: after, identity: after };
     return (
       stored ??
@@ -109,7 +94,7 @@ export class NodeSelector {
     limit: number,
     completeness?: Completeness,
   ): Promise<NodeRecord[]> {
-    const stored = await this.#fromStore(selection, (records) =>
+    const stored = await this.#fromStore(selection, completeness, (records) =>
       records.listSorted(selection, order, after, limit),
     );
     return stored ?? (await this.#listAtOwners(selection, { order, after, limit }, completeness));
@@ -117,7 +102,7 @@ export class NodeSelector {
 
   /** Several counts can have the same state and reason. */
   async count(selection: NodeSelection, completeness?: Completeness): Promise<readonly RecordCount[]> {
-    const stored = await this.#fromStore(selection, (records) => records.count(selection));
+    const stored = await this.#fromStore(selection, completeness, (records) => records.count(selection));
     if (stored !== undefined) return stored;
     return (await this.#surveyAll({ selection }, completeness)).flatMap(
       ({ summary }) => summary?.cells ?? [],
@@ -161,23 +146,14 @@ export class NodeSelector {
     return surveyOwnNodes(this.#options, this.#pager, query);
   }
 
-  /** Returns undefined if the store cannot evaluate a filter, or lacks changes that a member fails to write. */
+  /** Returns undefined if the store cannot evaluate a filter, or lacks recent changes. */
   async #fromStore<T>(
     selection: NodeSelection,
+    completeness: Completeness | undefined,
     read: (records: SelectorOptions['records']) => Promise<T>,
   ): Promise<T | undefined> {
-    const { records, surveyPeers } = this.#options;
     if (ownerFiltersOf(selection).length > 0) return undefined;
-    // A query with no conditions only asks each member whether its last write failed.
-    const [result, peers = []] = await Promise.all([
-      read(records),
-      surveyPeers?.({ selection: {}, conditions: [] }, peerTimeoutMs.partial),
-    ]);
-    const surveys = peers.filter((peer) => 'partitions' in peer);
-    const hasFailed =
-      records.storeError !== undefined || surveys.some(({ writeError }) => writeError !== undefined);
-    if (hasFailed || coversAll([records, ...surveys])) this.#isStoreBehind = hasFailed;
-    return this.#isStoreBehind ? undefined : result;
+    return await this.#store.read(() => read(this.#options.records), completeness);
   }
 
   /** The other members have about as many nodes as this one. */
@@ -218,16 +194,12 @@ export class NodeSelector {
     }
   }
 
-  async #survey(query: Query, timeoutMs: number): Promise<Surveys> {
-    const [own, peers = []] = await Promise.all([
+  async #survey(query: Query, timeoutMs: number): Promise<Coverage> {
+    const [own, peers] = await Promise.all([
       this.surveyOwnNodes(query),
       this.#options.surveyPeers?.(query, timeoutMs),
     ]);
-    const surveys = [own, ...peers.filter((each) => 'partitions' in each)];
-    // A member without partitions is not needed.
-    if (coversAll(surveys)) return { surveys, gaps: [] };
-    const failures = peers.filter((each) => 'isTooOld' in each);
-    return { surveys, gaps: failures.length > 0 ? failures : [movingNodes] };
+    return coverageOf(own, peers);
   }
 
   /** Checks the data columns, and splits lists of profiles. A profile's own name can contain a comma. */
@@ -269,12 +241,6 @@ export class NodeSelector {
   }
 }
 
-/** Returns true if the owners have each partition exactly once. */
-function coversAll(owners: readonly Pick<Survey, 'partitions'>[]): boolean {
-  const partitions = owners.flatMap((each) => each.partitions);
-  return partitions.length === partitionCount && new Set(partitions).size === partitionCount;
-}
-
 function completenessOf(surveys: readonly Survey[]): Completeness {
   const unassessed = surveys.reduce((sum, survey) => sum + (survey.unassessed ?? 0), 0);
   return unassessed === 0 ? {} : { unassessed };
@@ -287,8 +253,8 @@ function whyAtOwners(selection: NodeSelection): string {
     : 'cannot read the nodes while the store lacks recent changes';
 }
 
-function whyUnreliable({ surveys, gaps }: Surveys, { selection, flush }: Query): SelectionError | undefined {
-  const subject = flush ? 'cannot take a snapshot' : whyAtOwners(selection);
+function whyUnreliable({ surveys, gaps }: Coverage, { selection, flush }: Query): SelectionError | undefined {
+  const subject = flush ? "cannot get the nodes' current records" : whyAtOwners(selection);
   const gap = gaps.find(({ isTooOld }) => isTooOld) ?? gaps[0];
   if (gap?.isTooOld) return new SelectionError('MEMBER_TOO_OLD', `${subject}: ${gap.message}`);
   if (gap !== undefined)

@@ -20,7 +20,7 @@ import { WebhookOwners } from '../cluster/webhook-owners.js';
 import type { ProvisionerConfig } from '../config.js';
 import type { ProfileSource } from '../configuration/profiles/profile-source.js';
 import { hasSecretFile } from '../configuration/profiles/secrets/read.js';
-import type { SurveyPeers } from '../selection/selector.js';
+import type { SurveyPeers } from '../selection/coverage.js';
 import type { OwnershipStore } from '../store/ownership-store.js';
 import { digestSettings } from './shared-settings.js';
 import type { Trust } from './trust.js';

@@ -4,6 +4,7 @@ import { RpcError } from '../../../../shared/grpc/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import type { Membership } from '../../cluster/membership.js';
+import type { Query } from '../../selection/own-nodes.js';
 import { ClusterPlanPeers } from './plan-peers.js';
 import { peerSurveyor } from './surveys.js';
 
@@ -11,19 +12,21 @@ const [self, other] = ['a', 'b'].map((name) => ({ name, instance: name, state: '
 const membership = { self, view: { members: [self, other] }, ownerOf: () => other } as unknown as Membership;
 const timingOut = () => vi.fn().mockRejectedValue(new RpcError(status.DEADLINE_EXCEEDED, 'no answer'));
 
-test('skips a hung member for 30 s in the pages of a list, but not in a count', async () => {
+test('waits only briefly for a hung member in the pages of a list, until it answers or for 30 s', async () => {
   const clock = new FakeClock();
   const survey = timingOut();
   const ask = peerSurveyor(membership, { survey }, clock);
-  const page = () => ask({ selection: {}, conditions: [] }, 2_000);
-  await page();
-  await page();
-  expect(survey).toHaveBeenCalledTimes(1);
-  await ask({ selection: {} }, 2_000);
-  expect(survey).toHaveBeenCalledTimes(2);
-  await clock.advance(30_001);
-  await page();
-  expect(survey).toHaveBeenCalledTimes(3);
+  const waitMs = async (query: Query = { selection: {}, conditions: [] }) => {
+    await ask(query, 2_000);
+    return survey.mock.lastCall?.[2];
+  };
+  expect([await waitMs(), await waitMs(), await waitMs({ selection: {} })]).toEqual([2_000, 200, 2_000]);
+  await clock.advance(20_000);
+  expect(await waitMs()).toBe(200);
+  await clock.advance(10_001);
+  expect(await waitMs()).toBe(2_000);
+  survey.mockResolvedValue('{"records":[]}');
+  expect([await waitMs(), await waitMs()]).toEqual([200, 2_000]);
 });
 
 test.each([

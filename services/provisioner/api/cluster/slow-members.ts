@@ -16,6 +16,10 @@ export class SlowMembers {
     return this.#names.get(name) === true;
   }
 
+  noteAnswer(name: string): void {
+    this.#names.delete(name);
+  }
+
   noteFailure(name: string, error: unknown): void {
     if (error instanceof RpcError && error.code === status.DEADLINE_EXCEEDED) this.#names.set(name, true);
   }

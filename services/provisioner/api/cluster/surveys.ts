@@ -10,11 +10,14 @@ import type { Membership } from '../../cluster/membership.js';
 import { sortKeys } from '../../model/node-order.js';
 import type { NodeSelection } from '../../model/node-selection.js';
 import { addCauses } from '../../model/older-causes.js';
+import type { SurveyPeers } from '../../selection/coverage.js';
 import type { Query, Survey } from '../../selection/own-nodes.js';
-import type { SurveyPeers } from '../../selection/selector.js';
 import type { Peers } from './peers.js';
 import { livePeers } from './routed-call.js';
 import { SlowMembers } from './slow-members.js';
+
+/** A hung member delays each page by only this, and one that has recovered can still answer. */
+const slowMemberTimeoutMs = 200;
 
 const anyValue = z.unknown().optional();
 
@@ -56,14 +59,20 @@ export function peerSurveyor(
   return (query, timeoutMs) => {
     // Each page of a list asks about conditions, and can do without the answer.
     const isOptional = query.conditions !== undefined;
-    const members = livePeers(membership).filter(({ name }) => !(isOptional && slow.has(name)));
     return Promise.all(
-      members.map(async (member) => {
+      livePeers(membership).map(async (member) => {
+        const isSlow = isOptional && slow.has(member.name);
         try {
-          const survey = JSON.parse(await peers.survey(member, JSON.stringify(query), timeoutMs)) as Survey;
+          const json = await peers.survey(
+            member,
+            JSON.stringify(query),
+            isSlow ? slowMemberTimeoutMs : timeoutMs,
+          );
+          slow.noteAnswer(member.name);
+          const survey = JSON.parse(json) as Survey;
           return { ...survey, records: survey.records.map(addCauses) };
         } catch (error) {
-          if (isOptional) slow.noteFailure(member.name, error);
+          if (isOptional && !isSlow) slow.noteFailure(member.name, error);
           const isTooOld = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
           const cause = isTooOld
             ? 'runs an older release; upgrade it'

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { sleep } from '../../../../shared/async/clock.js';
 import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { identity, provisionedEvent } from '../../../../test/support/node-events.js';
@@ -236,6 +237,23 @@ it('postpones a write if the lease lapses while its events are being committed',
   expect(await store.count({})).toMatchObject([{ count: 1 }]);
   expect(records.writeError).toBeUndefined();
   expect(log.error).not.toHaveBeenCalled();
+});
+
+it('reports a delay once a reader has stopped waiting for a write, and while it has no lease', async () => {
+  const { clock, store, start } = setUp();
+  const hasLease = vi.fn(() => true);
+  const { records, publish } = await start({ clock, isShared: true, hasLease });
+  vi.spyOn(store, 'write').mockImplementationOnce(() => sleep(clock, 5_000));
+  publish(a.HOST_QUEUED);
+  const flushed = records.flushBriefly();
+  await clock.advance(999);
+  expect(records.isWriteDelayed).toBe(false);
+  await Promise.all([flushed, clock.advance(1)]);
+  expect(records.isWriteDelayed).toBe(true);
+  await clock.advance(4_000);
+  expect(records.isWriteDelayed).toBe(false);
+  hasLease.mockReturnValue(false);
+  expect(records.isWriteDelayed).toBe(true);
 });
 
 /** Makes the store's next write check ownership after `meanwhile`, as a shared store does before it commits. */

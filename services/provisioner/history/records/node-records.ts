@@ -88,6 +88,8 @@ export class NodeRecords implements EventSink {
   /** The last position that was written, with the monotonic time. */
   #checkpoint: { readonly sequence: number; readonly at: number } | undefined;
   #writing: Promise<void> = Promise.resolve();
+  /** Monotonic milliseconds. Undefined unless a write is in progress. */
+  #writeStartedAt: number | undefined;
   #timer: Timer | undefined;
   #logId: string;
   #isFailing = false;
@@ -127,6 +129,13 @@ export class NodeRecords implements EventSink {
   /** Like {@link writeError}, but undefined if the write only waits for the cluster lease. */
   get storeError(): string | undefined {
     return this.#storeError;
+  }
+
+  /** True while a write takes longer than a reader waits for it, or while there is no cluster lease to write with. */
+  get isWriteDelayed(): boolean {
+    if (this.#isPostponed || !this.#hasLease) return true;
+    const startedAt = this.#writeStartedAt;
+    return startedAt !== undefined && this.#options.clock.monotonic() - startedAt >= maxFlushWaitMs;
   }
 
   /** Returns the records of the nodes that this process owns. */
@@ -235,7 +244,11 @@ export class NodeRecords implements EventSink {
 
   /** Writes all changes so far. Never rejects: a failed write is logged and retried. */
   flush(): Promise<void> {
-    this.#writing = this.#writing.then(() => this.#write());
+    this.#writing = this.#writing.then(async () => {
+      this.#writeStartedAt = this.#options.clock.monotonic();
+      await this.#write();
+      this.#writeStartedAt = undefined;
+    });
     return this.#writing;
   }
 

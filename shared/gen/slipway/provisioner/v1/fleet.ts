@@ -451,7 +451,14 @@ export interface ListNodeRecordsResponse {
     | LogPosition
     | undefined;
   /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`, or waits for a data file. */
-  unassessed?: number | undefined;
+  unassessed?:
+    | number
+    | undefined;
+  /**
+   * Why the stored records may be out of date, such as a cluster member that does not answer. The list may then omit
+   * matching nodes, and none of that member's nodes is well. Not set if the records are current.
+   */
+  whyStale?: string | undefined;
 }
 
 /** The request for GetFleetTotals. */
@@ -475,7 +482,11 @@ export interface GetFleetTotalsResponse {
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
   /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`, or waits for a data file. */
-  unassessed?: number | undefined;
+  unassessed?:
+    | number
+    | undefined;
+  /** Why the counted records may be out of date. See ListNodeRecordsResponse.why_stale. */
+  whyStale?: string | undefined;
 }
 
 /** The request for GetFleetHealth. */
@@ -2199,6 +2210,7 @@ function createBaseListNodeRecordsResponse(): ListNodeRecordsResponse {
     appliedFilters: [],
     position: undefined,
     unassessed: undefined,
+    whyStale: undefined,
   };
 }
 
@@ -2224,6 +2236,9 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
     }
     if (message.unassessed !== undefined) {
       writer.uint32(56).int32(message.unassessed);
+    }
+    if (message.whyStale !== undefined) {
+      writer.uint32(66).string(message.whyStale);
     }
     return writer;
   },
@@ -2297,6 +2312,14 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
             message.unassessed = reader.int32();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.whyStale = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2323,6 +2346,7 @@ export const ListNodeRecordsResponse: MessageFns<ListNodeRecordsResponse> = {
       ? LogPosition.fromPartial(object.position)
       : undefined;
     message.unassessed = object.unassessed ?? undefined;
+    message.whyStale = object.whyStale ?? undefined;
     return message;
   },
 };
@@ -2385,7 +2409,15 @@ export const GetFleetTotalsRequest: MessageFns<GetFleetTotalsRequest> = {
 };
 
 function createBaseGetFleetTotalsResponse(): GetFleetTotalsResponse {
-  return { total: 0, states: [], reasons: [], expiryFiltered: undefined, appliedFilters: [], unassessed: undefined };
+  return {
+    total: 0,
+    states: [],
+    reasons: [],
+    expiryFiltered: undefined,
+    appliedFilters: [],
+    unassessed: undefined,
+    whyStale: undefined,
+  };
 }
 
 export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
@@ -2407,6 +2439,9 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
     }
     if (message.unassessed !== undefined) {
       writer.uint32(48).int32(message.unassessed);
+    }
+    if (message.whyStale !== undefined) {
+      writer.uint32(58).string(message.whyStale);
     }
     return writer;
   },
@@ -2472,6 +2507,14 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
             message.unassessed = reader.int32();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.whyStale = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2495,6 +2538,7 @@ export const GetFleetTotalsResponse: MessageFns<GetFleetTotalsResponse> = {
     message.expiryFiltered = object.expiryFiltered ?? undefined;
     message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
     message.unassessed = object.unassessed ?? undefined;
+    message.whyStale = object.whyStale ?? undefined;
     return message;
   },
 };

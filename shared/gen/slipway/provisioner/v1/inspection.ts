@@ -117,7 +117,11 @@ export interface ListProfileInputsResponse {
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
   /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`, or waits for a data file. */
-  unassessed?: number | undefined;
+  unassessed?:
+    | number
+    | undefined;
+  /** Why the nodes' records may be out of date. See ListNodeRecordsResponse.why_stale. */
+  whyStale?: string | undefined;
 }
 
 /** The values that profiles read for one node. They may contain control characters. */
@@ -738,7 +742,7 @@ export const ListProfileInputsRequest: MessageFns<ListProfileInputsRequest> = {
 };
 
 function createBaseListProfileInputsResponse(): ListProfileInputsResponse {
-  return { nodes: [], nextPageToken: "", appliedFilters: [], unassessed: undefined };
+  return { nodes: [], nextPageToken: "", appliedFilters: [], unassessed: undefined, whyStale: undefined };
 }
 
 export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = {
@@ -754,6 +758,9 @@ export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = 
     }
     if (message.unassessed !== undefined) {
       writer.uint32(32).int32(message.unassessed);
+    }
+    if (message.whyStale !== undefined) {
+      writer.uint32(42).string(message.whyStale);
     }
     return writer;
   },
@@ -803,6 +810,14 @@ export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = 
             message.unassessed = reader.int32();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.whyStale = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -824,6 +839,7 @@ export const ListProfileInputsResponse: MessageFns<ListProfileInputsResponse> = 
     message.nextPageToken = object.nextPageToken ?? "";
     message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
     message.unassessed = object.unassessed ?? undefined;
+    message.whyStale = object.whyStale ?? undefined;
     return message;
   },
 };

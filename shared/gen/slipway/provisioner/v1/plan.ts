@@ -241,7 +241,11 @@ export interface PlanNodesResponse {
     | number
     | undefined;
   /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`, or waits for a data file. */
-  unassessed?: number | undefined;
+  unassessed?:
+    | number
+    | undefined;
+  /** Why the planned records may be out of date. See ListNodeRecordsResponse.why_stale. */
+  whyStale?: string | undefined;
 }
 
 function createBaseNodePlan(): NodePlan {
@@ -1043,6 +1047,7 @@ function createBasePlanNodesResponse(): PlanNodesResponse {
     appliedFilters: [],
     total: undefined,
     unassessed: undefined,
+    whyStale: undefined,
   };
 }
 
@@ -1071,6 +1076,9 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
     }
     if (message.unassessed !== undefined) {
       writer.uint32(64).int32(message.unassessed);
+    }
+    if (message.whyStale !== undefined) {
+      writer.uint32(74).string(message.whyStale);
     }
     return writer;
   },
@@ -1152,6 +1160,14 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
             message.unassessed = reader.int32();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.whyStale = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1177,6 +1193,7 @@ export const PlanNodesResponse: MessageFns<PlanNodesResponse> = {
     message.appliedFilters = object.appliedFilters?.map((e) => e) || [];
     message.total = object.total ?? undefined;
     message.unassessed = object.unassessed ?? undefined;
+    message.whyStale = object.whyStale ?? undefined;
     return message;
   },
 };

@@ -433,7 +433,14 @@ export interface ListNodeRecordsResponse {
     | LogPosition
     | undefined;
   /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`, or waits for a data file. */
-  unassessed?: number | undefined;
+  unassessed?:
+    | number
+    | undefined;
+  /**
+   * Why the stored records may be out of date, such as a cluster member that does not answer. The list may then omit
+   * matching nodes, and none of that member's nodes is well. Not set if the records are current.
+   */
+  whyStale?: string | undefined;
 }
 
 /** The request for GetFleetTotals. */
@@ -457,7 +464,11 @@ export interface GetFleetTotalsResponse {
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
   /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`, or waits for a data file. */
-  unassessed?: number | undefined;
+  unassessed?:
+    | number
+    | undefined;
+  /** Why the counted records may be out of date. See ListNodeRecordsResponse.why_stale. */
+  whyStale?: string | undefined;
 }
 
 /** The request for GetFleetHealth. */

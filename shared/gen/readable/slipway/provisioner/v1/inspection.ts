@@ -100,7 +100,11 @@ export interface ListProfileInputsResponse {
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
   /** Like GetFleetHealthResponse.unassessed, but set only if the filter has `health` or `findings`, or waits for a data file. */
-  unassessed?: number | undefined;
+  unassessed?:
+    | number
+    | undefined;
+  /** Why the nodes' records may be out of date. See ListNodeRecordsResponse.why_stale. */
+  whyStale?: string | undefined;
 }
 
 /** The values that profiles read for one node. They may contain control characters. */

@@ -1,0 +1,70 @@
+// Reads node records from the store. A stored record counts as current only if its owner reports that its writes keep up.
+
+import { sleep } from '../../../shared/async/clock.js';
+import {
+  type Coverage,
+  coverageOf,
+  movingNodes,
+  peerTimeoutMs,
+  retries,
+  type SurveyPeers,
+} from './coverage.js';
+import { type OwnNodesOptions, surveyWrites } from './own-nodes.js';
+
+export interface StoreReaderOptions extends Pick<OwnNodesOptions, 'records' | 'clock'> {
+  readonly surveyPeers?: SurveyPeers | undefined;
+}
+
+/** Describes a result whose stored records may be out of date. */
+export interface Staleness {
+  readonly why: string;
+  /** The partitions whose records are known to be current. */
+  readonly currentPartitions: ReadonlySet<number>;
+}
+
+export class StoreReader {
+  readonly #options: StoreReaderOptions;
+  /** True from the report of a failed write until the owners of all partitions report none. */
+  #hasFailedWrite = false;
+
+  constructor(options: StoreReaderOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Returns undefined if the caller must ask the owners instead.
+   *
+   * @param view for a result that users see. It is then current, or `staleness` is set.
+   * @throws the error of `read`
+   */
+  async read<T>(read: () => Promise<T>, view?: { staleness?: Staleness }): Promise<T | undefined> {
+    const { clock } = this.#options;
+    const endsAt = clock.monotonic() + retries.withinMs;
+    for (;;) {
+      const { result, surveys, gaps } = await this.#readAndSurvey(read);
+      const hasFailedWrite = surveys.some(({ writes }) => writes === 'FAILING');
+      if (hasFailedWrite || gaps.length === 0) this.#hasFailedWrite = hasFailedWrite;
+      if (this.#hasFailedWrite) return undefined;
+      if (view === undefined) return result;
+      const current = surveys.filter(({ writes }) => writes === undefined);
+      const [gap] = gaps;
+      if (gap === undefined) return current.length === surveys.length ? result : undefined;
+      if (gap !== movingNodes || clock.monotonic() >= endsAt) {
+        const currentPartitions = new Set(current.flatMap(({ partitions }) => partitions));
+        view.staleness = { why: gap.message, currentPartitions };
+        return result;
+      }
+      await sleep(clock, retries.intervalMs);
+    }
+  }
+
+  async #readAndSurvey<T>(read: () => Promise<T>): Promise<Coverage & { readonly result: T }> {
+    const { records, surveyPeers } = this.#options;
+    // A query with no conditions only asks each member about its writes.
+    const [result, peers] = await Promise.all([
+      read(),
+      surveyPeers?.({ selection: {}, conditions: [] }, peerTimeoutMs.partial),
+    ]);
+    return { result, ...coverageOf(surveyWrites(records), peers) };
+  }
+}
