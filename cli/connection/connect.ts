@@ -31,8 +31,8 @@ export interface Connection<Service> {
 interface SelectionOptions extends Pick<FilterOptions, 'health' | 'finding' | 'data'> {
   /** Set by a view that says itself if its result is incomplete. */
   readonly allowIncomplete?: boolean;
-  /** Set by a command that changes nodes: how long a call may wait for records that are known to be current. */
-  readonly recordsWaitMs?: number;
+  /** Set by a command that needs current node records: how long a call may wait for them. */
+  readonly recordsWaitMs?: number | undefined;
 }
 
 // Each function calls `use` with a connection to one service, and then closes the connection.

@@ -1,4 +1,4 @@
-// Makes a command that changes nodes select them only from current records.
+// Keeps a command from acting on node records that may be out of date.
 
 import { setTimeout } from 'node:timers/promises';
 import { stalenessOf } from '../../client/staleness.js';
@@ -8,25 +8,36 @@ import type { Connection } from './connect.js';
 
 type Call = Connection<unknown>['call'];
 
+/** The wait of a command without `--wait`. It covers a takeover in a cluster. */
+export const takeoverWaitMs = 60_000;
 const retryMs = 500;
+
+/** Returns undefined unless the response's records may be out of date. */
+export function stalenessError(response: unknown): CommandError | undefined {
+  const problem = stalenessOf(response);
+  if (problem === undefined) return undefined;
+  return new CommandError(
+    `${problem}; run "slipway cluster" to check the members, and then repeat the command`,
+    {
+      exitCode: exitCodes.unreachable,
+    },
+  );
+}
 
 /** Wraps `call`, so that it is repeated for up to `waitMs` while its records may be out of date, and then fails. */
 export function awaitingCurrentRecords(call: Call, waitMs: number, terminal: Pick<Terminal, 'err'>): Call {
+  // All later calls fail too, because a command ignores the failure of an optional lookup.
+  let failure: CommandError | undefined;
   return async (method, request, timeoutMs) => {
     const endsAt = performance.now() + waitMs;
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1; failure === undefined; attempt++) {
       const response = await call(method, request, timeoutMs);
-      const problem = stalenessOf(response);
-      if (problem === undefined) return response;
-      if (performance.now() >= endsAt)
-        throw new CommandError(
-          `cannot select the nodes, because ${problem}; run "slipway cluster" to check the members`,
-          {
-            exitCode: exitCodes.unreachable,
-          },
-        );
+      const error = stalenessError(response);
+      if (error === undefined) return response;
       if (attempt === 1) terminal.err('Waiting for the current node records\n');
-      await setTimeout(retryMs);
+      if (performance.now() >= endsAt) failure = error;
+      else await setTimeout(retryMs);
     }
+    throw failure;
   };
 }

@@ -79,6 +79,7 @@ export async function fetchPlan(
     nodes: pages.flatMap(({ nodes, updatesEnabled }) =>
       nodes.map((node) => withSelection(node, updatesEnabled, options)),
     ),
+    whyStale: pages.find(({ whyStale }) => whyStale)?.whyStale,
     revisionChanged,
   };
 }

@@ -168,10 +168,17 @@ test('shows no node as well, and selects none, while its owner keeps its lease b
     expect(await run(`${command} --all --yes --wait 1s`)).toMatchObject({ code: 4, err: warning });
 
   await site.sql('alter table $schema.node_records drop constraint unwritable');
-  const waiting = run('restart --all --dry-run');
+  const env = { ...operatorEnvironment(site.stack), SLIPWAY_PROVISIONER: a.address };
+  const args = ['dist/cli/main.js', 'fleet', '--format', 'ansible'];
+  const exporting = promisify(execFile)(process.execPath, args, { env });
+  let progress = '';
+  exporting.child.stderr?.on('data', (text) => {
+    progress += text;
+  });
+  await expect.poll(() => progress).toContain('Waiting for the current node records');
   linkToB.set({ kind: 'RESET' });
   linkToB.set({ kind: 'PASS' });
-  expect(await waiting).toMatchObject({ code: 0, out: expect.stringContaining('Selected 8 nodes') });
+  expect((await exporting).stdout).toContain(ofA[0]);
   await expect.poll(well).toEqual(named(...numbers).filter((name) => name !== ofB));
 });
 

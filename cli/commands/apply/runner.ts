@@ -1,5 +1,6 @@
 // The interface through which `slipway apply` plans and follows a change, with a provisioner of any release.
 
+import { stalenessOf } from '../../../client/staleness.js';
 import {
   type Change,
   ChangeOptions,
@@ -91,7 +92,11 @@ export function optionsOf(flags: Flags, { undo }: Proposal): ChangeOptions {
 export function joinPages(pages: readonly PlanChangeResponse[]): ChangePlan {
   const last = pages.at(-1)?.plan ?? PlanNodesResponse.create();
   return {
-    plan: { ...last, nodes: pages.flatMap(({ plan }) => plan?.nodes ?? []) },
+    plan: {
+      ...last,
+      nodes: pages.flatMap(({ plan }) => plan?.nodes ?? []),
+      whyStale: pages.find(stalenessOf)?.plan?.whyStale,
+    },
     omitted: pages.reduce((sum, { omitted }) => sum + omitted, 0),
     broken: pages.flatMap(({ broken }) => broken),
     outOfScope: pages.flatMap(({ outOfScope }) => outOfScope),

@@ -11,6 +11,7 @@ import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
 import { withFleet, withProvisioner } from '../../connection/connect.js';
+import { takeoverWaitMs } from '../../connection/current-records.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { allRecords } from '../../connection/records.js';
 import { fetchSiteLabel } from '../../connection/site-label.js';
@@ -120,11 +121,14 @@ async function advance(call: Call, last: Rotation | undefined, open: Rotation | 
   if (open && (!open.written || missingWrites(site, open).length > 0)) return takeStep(call, open, open.step);
 
   const state = await synchronize(call, open);
-  const [records, { pause }] = await withFleet(options, terminal, (connection) =>
-    Promise.all([
-      open ? allRecords(connection, filterOf({})) : [],
-      connection.call(ProvisionerServiceService.getStatus, {}),
-    ]),
+  const [records, { pause }] = await withFleet(
+    { ...options, recordsWaitMs: takeoverWaitMs },
+    terminal,
+    (connection) =>
+      Promise.all([
+        open ? allRecords(connection, filterOf({})) : [],
+        connection.call(ProvisionerServiceService.getStatus, {}),
+      ]),
   );
   const isUnused = (glob: string) =>
     glob !== '' && !records.some(({ identity }) => matchesGlob(glob, identity));

@@ -6,6 +6,7 @@ import { count } from '../../../shared/text.js';
 import { type CaStatement, keysOf, wouldAccept } from '../../../shared/trust/ca-statement.js';
 import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
+import { takeoverWaitMs } from '../../connection/current-records.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { allRecords } from '../../connection/records.js';
 import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../../options/node-filter.js';
@@ -44,7 +45,7 @@ export function defineStatus(ca: Command, terminal: Terminal): void {
     );
   addConnectionOptions(addFilterOptions(command), 'provisioner').action(async (options: Options) => {
     const statements = await readStatements(statementsPath(options, terminal), terminal);
-    const records = await withFleet(options, terminal, (connection) =>
+    const records = await withFleet({ ...options, recordsWaitMs: takeoverWaitMs }, terminal, (connection) =>
       allRecords(connection, filterOf(options)),
     );
     if (records.length === 0 && hasFilter(options))

@@ -13,6 +13,7 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { printable, printableJson } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
+import { takeoverWaitMs } from '../../connection/current-records.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import {
   allRecords,
@@ -107,7 +108,8 @@ export function defineFleet(command: Command, terminal: Terminal): void {
     if (options.port !== undefined && options.format !== 'prometheus')
       throw new UsageError('--port needs --format prometheus');
     const allowIncomplete = options.watch ?? !(options.format || options.csv || options.json);
-    return withFleet({ ...options, allowIncomplete }, terminal, (connection) => {
+    const recordsWaitMs = options.format && takeoverWaitMs;
+    return withFleet({ ...options, allowIncomplete, recordsWaitMs }, terminal, (connection) => {
       if (options.format) return printExport(connection, options, terminal);
       if (options.csv) return printCsv(connection, options, terminal);
       const show = options.watch ? watch : options.json ? printDocument : printTable;

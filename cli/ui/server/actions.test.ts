@@ -56,6 +56,16 @@ function setUp() {
   return { ...calls, api, site, records, clock, plans, planId, selectAll, act };
 }
 
+test('neither plans nor selects nodes from records that may be out of date', async () => {
+  const { api, site, planId, selectAll } = setUp();
+  const whyStale = 'member b does not answer';
+  site.whyStale = whyStale;
+  vi.spyOn(api, 'listNodeRecords').mockResolvedValue(ListNodeRecordsResponse.create({ whyStale }));
+  const refusal = { status: 409, message: expect.stringContaining(whyStale) };
+  await expect(planId()).rejects.toMatchObject(refusal);
+  await expect(selectAll()).rejects.toMatchObject(refusal);
+});
+
 test('applies a plan once, to the nodes that the provisioner selects, at its revision', async () => {
   const { act, planId, startRollout, site } = setUp();
   for (const node of site.nodes) node.selected = node.identity === 'changed' || node.identity === 'unknown';

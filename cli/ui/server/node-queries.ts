@@ -2,6 +2,7 @@
 
 import { ignoredOrder } from '../../../client/ignored-filter.js';
 import { pageSize } from '../../../client/pages.js';
+import { stalenessOf } from '../../../client/staleness.js';
 import { EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
@@ -36,7 +37,7 @@ export async function readNodes(api: ProvisionerApi, query: URLSearchParams, vie
     next: page.nextPageToken,
     total: checked(filter, totals).total,
     note: warnings
-      .concat(unsorted ?? [], assessmentNotes(page))
+      .concat(unsorted ?? [], assessmentNotes(page), stalenessOf(page) ?? [])
       .map((text) => sentence(capitalise(text)))
       .join(' '),
   };

@@ -13,6 +13,7 @@ import type { View } from '../../presentation/text/view.js';
 import type { PlanView } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { planView, type ReviewedPlan } from '../views/plan.js';
+import { ifCurrent } from './current-records.js';
 import { HttpError } from './http.js';
 import { filterOptions } from './query-parameters.js';
 
@@ -87,7 +88,7 @@ export class Plans {
       throwIfReplaced();
       const page = await whenAssessed(() => this.#api.planNodes(request), wait);
       progress.planned += page.nodes.length;
-      return page;
+      return ifCurrent(page);
     };
     const result = this.#review(planNodes, filter);
     // The next request reports the failure.

@@ -14,6 +14,7 @@ import { warnIfUnanswered } from '../../rollout/start.js';
 import type { ActionRequest, Notice, Pace } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { nodesToApply, planObstacle } from '../views/plan.js';
+import { ifCurrent } from './current-records.js';
 import { HttpError } from './http.js';
 import type { Plans } from './plans.js';
 import type { Selections } from './selection.js';
@@ -75,7 +76,7 @@ async function planNodes(api: ProvisionerApi, site: Plan, identities: readonly s
   const nodes: Plan['nodes'] = [];
   for (let first = 0; first < identities.length; first += pageSize) {
     const filter = filterOf({}, identities.slice(first, first + pageSize));
-    const part = await fetchPlan(api, filter);
+    const part = ifCurrent(await fetchPlan(api, filter));
     if (part.revisionChanged || part.revision !== site.revision)
       throw new HttpError(409, 'the profiles changed during the plan; try again');
     nodes.push(...part.nodes);

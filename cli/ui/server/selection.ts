@@ -11,6 +11,7 @@ import { assessmentWait } from '../../connection/assessment.js';
 import { checked } from '../../connection/records.js';
 import { type ExportRequest, maxNamedNodes, type SavedSelection, type Selection } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
+import { ifCurrent } from './current-records.js';
 import { HttpError } from './http.js';
 import { nodeFilter } from './query-parameters.js';
 
@@ -58,7 +59,7 @@ export class Selections {
     for (const filter of this.#filters(request)) {
       const fetch = (pageToken: string) =>
         whenAssessed(() => this.#api.listNodeRecords({ filter, pageSize, pageToken }), this.#wait);
-      for await (const page of pagesOf(fetch)) yield checked(filter, page).records;
+      for await (const page of pagesOf(fetch)) yield checked(filter, ifCurrent(page)).records;
     }
   }
 

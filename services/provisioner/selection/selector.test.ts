@@ -107,6 +107,7 @@ it.each([
   ["another member's write is delayed", false, [delayed], ['a', 'b'], undefined],
   ['a partition changes its owner', false, [unowned, peer], ['stored'], undefined],
   ['a partition stays without an owner', false, [unowned], ['stored'], [0, ...unowned.partitions]],
+  ['a member is too old to answer', false, [{ ...silent, isTooOld: true }], ['stored'], undefined],
   ['a member does not answer', false, [silent], ['stored'], [0]],
   ['a member does not answer and its own write is delayed', true, [silent], ['stored'], []],
 ])(

@@ -48,7 +48,7 @@ export class SelectionError extends Error {
   }
 }
 
-/** Receives the limits of a list or a count that users see. */
+/** Receives the reasons why a list or a count may be incomplete. */
 export interface Completeness {
   /** Set if the result depends on assessments that are not complete. */
   unassessed?: number;

@@ -22,6 +22,9 @@ export interface Staleness {
   readonly currentPartitions: ReadonlySet<number>;
 }
 
+/** Covers most handovers of partitions, and is shorter than the deadline of a command's lookups. */
+const maxHandoverWaitMs = 1_000;
+
 export class StoreReader {
   readonly #options: StoreReaderOptions;
   /** True from the report of a failed write until the owners of all partitions report none. */
@@ -34,24 +37,25 @@ export class StoreReader {
   /**
    * Returns undefined if the caller must ask the owners instead.
    *
-   * @param view for a result that users see. It is then current, or `staleness` is set.
+   * @param completeness gets `staleness` unless the result is current. Without it, the result can lack delayed writes.
    * @throws the error of `read`
    */
-  async read<T>(read: () => Promise<T>, view?: { staleness?: Staleness }): Promise<T | undefined> {
+  async read<T>(read: () => Promise<T>, completeness?: { staleness?: Staleness }): Promise<T | undefined> {
     const { clock } = this.#options;
-    const endsAt = clock.monotonic() + retries.withinMs;
+    const endsAt = clock.monotonic() + maxHandoverWaitMs;
     for (;;) {
       const { result, surveys, gaps } = await this.#readAndSurvey(read);
       const hasFailedWrite = surveys.some(({ writes }) => writes === 'FAILING');
       if (hasFailedWrite || gaps.length === 0) this.#hasFailedWrite = hasFailedWrite;
       if (this.#hasFailedWrite) return undefined;
-      if (view === undefined) return result;
+      if (completeness === undefined) return result;
       const current = surveys.filter(({ writes }) => writes === undefined);
-      const [gap] = gaps;
+      // A member before 0.6.0 cannot be asked about its writes.
+      const gap = gaps.find(({ isTooOld }) => !isTooOld);
       if (gap === undefined) return current.length === surveys.length ? result : undefined;
       if (gap !== movingNodes || clock.monotonic() >= endsAt) {
         const currentPartitions = new Set(current.flatMap(({ partitions }) => partitions));
-        view.staleness = { why: gap.message, currentPartitions };
+        completeness.staleness = { why: gap.message, currentPartitions };
         return result;
       }
       await sleep(clock, retries.intervalMs);

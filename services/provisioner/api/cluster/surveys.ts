@@ -16,7 +16,7 @@ import type { Peers } from './peers.js';
 import { livePeers } from './routed-call.js';
 import { SlowMembers } from './slow-members.js';
 
-/** A hung member delays each page by only this, and one that has recovered can still answer. */
+/** The deadline for a member that has recently timed out. It can still answer once it has recovered. */
 const slowMemberTimeoutMs = 200;
 
 const anyValue = z.unknown().optional();
@@ -57,11 +57,11 @@ export function peerSurveyor(
 ): SurveyPeers {
   const slow = new SlowMembers(clock);
   return (query, timeoutMs) => {
-    // Each page of a list asks about conditions, and can do without the answer.
-    const isOptional = query.conditions !== undefined;
+    // Each page of a list asks about conditions, so a hung member must not delay that query.
+    const isPerPage = query.conditions !== undefined;
     return Promise.all(
       livePeers(membership).map(async (member) => {
-        const isSlow = isOptional && slow.has(member.name);
+        const isSlow = isPerPage && slow.has(member.name);
         try {
           const json = await peers.survey(
             member,
@@ -72,7 +72,7 @@ export function peerSurveyor(
           const survey = JSON.parse(json) as Survey;
           return { ...survey, records: survey.records.map(addCauses) };
         } catch (error) {
-          if (isOptional && !isSlow) slow.noteFailure(member.name, error);
+          if (isPerPage && !isSlow) slow.noteFailure(member.name, error);
           const isTooOld = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
           const cause = isTooOld
             ? 'runs an older release; upgrade it'
