@@ -12,18 +12,6 @@ type Call = Connection<unknown>['call'];
 export const takeoverWaitMs = 60_000;
 const retryMs = 500;
 
-/** Returns undefined unless the response's records may be out of date. */
-export function stalenessError(response: unknown): CommandError | undefined {
-  const problem = stalenessOf(response);
-  if (problem === undefined) return undefined;
-  return new CommandError(
-    `${problem}; run "slipway cluster" to check the members, and then repeat the command`,
-    {
-      exitCode: exitCodes.unreachable,
-    },
-  );
-}
-
 /** Wraps `call`, so that it is repeated for up to `waitMs` while its records may be out of date, and then fails. */
 export function awaitingCurrentRecords(call: Call, waitMs: number, terminal: Pick<Terminal, 'err'>): Call {
   // All later calls fail too, because a command ignores the failure of an optional lookup.
@@ -32,12 +20,18 @@ export function awaitingCurrentRecords(call: Call, waitMs: number, terminal: Pic
     const endsAt = performance.now() + waitMs;
     for (let attempt = 1; failure === undefined; attempt++) {
       const response = await call(method, request, timeoutMs);
-      const error = stalenessError(response);
-      if (error === undefined) return response;
+      const problem = stalenessOf(response);
+      if (problem === undefined) return response;
       if (attempt === 1) terminal.err('Waiting for the current node records\n');
-      if (performance.now() >= endsAt) failure = error;
+      if (performance.now() >= endsAt) failure = gaveUp(problem);
       else await setTimeout(retryMs);
     }
     throw failure;
   };
+}
+
+function gaveUp(problem: string): CommandError {
+  return new CommandError(`${problem}; run "slipway cluster" to check the members`, {
+    exitCode: exitCodes.unreachable,
+  });
 }

@@ -159,26 +159,31 @@ test('shows no node as well, and selects none, while its owner keeps its lease b
   const warning = expect.stringContaining('out of date or missing: member b does not answer');
   expect(await run('fleet')).toMatchObject({
     code: 0,
-    out: expect.stringContaining('out of date'),
+    out: expect.stringMatching(/counts may be out of date.*record that may be/s),
     err: warning,
   });
-  for (const line of ['fleet --state shut-down --csv', 'plan'])
-    expect(await run(line)).toMatchObject({ code: 0, err: warning });
+  expect(await run('fleet --state shut-down --csv')).toMatchObject({ code: 0, err: warning });
   for (const command of ['update', 'restart'])
     expect(await run(`${command} --all --yes --wait 1s`)).toMatchObject({ code: 4, err: warning });
 
   await site.sql('alter table $schema.node_records drop constraint unwritable');
   const env = { ...operatorEnvironment(site.stack), SLIPWAY_PROVISIONER: a.address };
-  const args = ['dist/cli/main.js', 'fleet', '--format', 'ansible'];
-  const exporting = promisify(execFile)(process.execPath, args, { env });
-  let progress = '';
-  exporting.child.stderr?.on('data', (text) => {
-    progress += text;
-  });
-  await expect.poll(() => progress).toContain('Waiting for the current node records');
+  const commands = ['fleet --format ansible', 'plan', 'restart --all --dry-run'].map((line) =>
+    promisify(execFile)(process.execPath, ['dist/cli/main.js', ...line.split(' ')], { env }),
+  );
+  const waiting = new Set<unknown>();
+  for (const { child } of commands)
+    child.stderr?.on(
+      'data',
+      (text) => String(text).includes('Waiting for the current') && waiting.add(child),
+    );
+  await expect.poll(() => waiting.size).toBe(commands.length);
   linkToB.set({ kind: 'RESET' });
   linkToB.set({ kind: 'PASS' });
-  expect((await exporting).stdout).toContain(ofA[0]);
+  const [inventory, plan, restart] = (await Promise.all(commands)).map(({ stdout }) => stdout);
+  expect(inventory).toContain(ofA[0]);
+  expect(plan).toContain('unchanged');
+  expect(restart).toContain('Selected 8 nodes');
   await expect.poll(well).toEqual(named(...numbers).filter((name) => name !== ofB));
 });
 

@@ -102,18 +102,15 @@ function setUp(over: Handlers = {}) {
 }
 
 describe('the review', () => {
-  it.each([
-    ['publishes nothing', ['--wait', '1s'], 0],
-    ['publishes with --allow-breaking', ['--allow-breaking'], 1],
-  ])('%s, and exits with 4, if one of its pages may be out of date', async (_, flags, changes) => {
+  it('publishes nothing, and exits with 4, if one of its pages stays out of date', async () => {
     const pages = [
       page({ plan: { nextPageToken: '1', whyStale: 'member b does not answer' } }),
       page({ plan: { nodes: [web] } }),
     ];
     const { apply, calls } = setUp({ PlanChange: ({ pageToken }) => pages[Number(pageToken)] });
-    const result = await apply(['--yes', ...flags]);
+    const result = await apply(['--yes', '--wait', '1s']);
     expect(result).toMatchObject({ code: 4, err: expect.stringContaining('member b does not answer') });
-    expect(calls.ApplyChange ?? []).toHaveLength(changes);
+    expect(calls.ApplyChange).toBeUndefined();
   });
 
   it('joins the pages, and says all that will happen', async () => {

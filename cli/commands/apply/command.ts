@@ -7,7 +7,6 @@ import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/
 import { lacksChanges } from '../../../shared/model/change-id.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
-import { stalenessError } from '../../connection/current-records.js';
 import { isUnimplemented } from '../../connection/extra.js';
 import { addConnectionOptions } from '../../connection/options.js';
 import { findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
@@ -63,10 +62,7 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
         throw new UsageError('--undo needs the ID of a change; "slipway profiles history" lists them');
       const local =
         (flags.revision ?? flags.undo) === undefined ? await readLocal(path, terminal) : undefined;
-      // The provisioner publishes these without the nodes' records, so that a bad revision can always be withdrawn.
-      const publishesAtOnce = flags.undo !== undefined || flags.allowBreaking;
-      const recordsWaitMs = publishesAtOnce ? undefined : waitMsOf(flags);
-      await withRevisions({ ...flags, recordsWaitMs }, terminal, (provisioner) =>
+      await withRevisions({ ...flags, recordsWaitMs: waitMsOf(flags) }, terminal, (provisioner) =>
         run(local, { flags, args, provisioner, terminal: { ...terminal, shownWarnings: new Set() } }),
       );
     },
@@ -108,8 +104,6 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
   }
   if (outcome.error !== undefined) throw outcome.error;
   checkLeftOutNodes(plansWithFindings(review), review.selected, flags, terminal);
-  const staleness = stalenessError(review);
-  if (staleness !== undefined) throw staleness;
   if (matchesNone) throw new SilentExitError(exitCodes.notFound);
 }
 

@@ -1,6 +1,5 @@
 // The interface through which `slipway apply` plans and follows a change, with a provisioner of any release.
 
-import { stalenessOf } from '../../../client/staleness.js';
 import {
   type Change,
   ChangeOptions,
@@ -92,11 +91,7 @@ export function optionsOf(flags: Flags, { undo }: Proposal): ChangeOptions {
 export function joinPages(pages: readonly PlanChangeResponse[]): ChangePlan {
   const last = pages.at(-1)?.plan ?? PlanNodesResponse.create();
   return {
-    plan: {
-      ...last,
-      nodes: pages.flatMap(({ plan }) => plan?.nodes ?? []),
-      whyStale: pages.find(stalenessOf)?.plan?.whyStale,
-    },
+    plan: { ...last, nodes: pages.flatMap(({ plan }) => plan?.nodes ?? []) },
     omitted: pages.reduce((sum, { omitted }) => sum + omitted, 0),
     broken: pages.flatMap(({ broken }) => broken),
     outOfScope: pages.flatMap(({ outOfScope }) => outOfScope),

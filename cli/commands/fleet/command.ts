@@ -150,7 +150,8 @@ function headerLines(
   const [summary, ...reasons] = verbose
     ? totalsLines(totals, health?.nodes, view)
     : [healthLine(totals, health?.nodes, view)];
-  return [[summary, ...assessmentNotes(health)].join('; '), ...reasons];
+  const staleness = totals.whyStale === undefined ? [] : ['the counts may be out of date'];
+  return [[summary, ...assessmentNotes(health), ...staleness].join('; '), ...reasons];
 }
 
 function tableOf({ verbose, sort = 'identity', expiresWithin, watch }: Options, view: View): RecordTable {

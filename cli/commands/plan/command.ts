@@ -7,6 +7,7 @@ import { joinWords } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
+import { takeoverWaitMs } from '../../connection/current-records.js';
 import { extra, extraTimeoutMs } from '../../connection/extra.js';
 import { checkFilter, suggestName } from '../../connection/names.js';
 import { addConnectionOptions, type ConnectionOptions, connectionWords } from '../../connection/options.js';
@@ -44,7 +45,7 @@ export function definePlan(command: Command, terminal: Terminal): void {
 }
 
 async function showPlan(identity: string | undefined, options: Options, terminal: Terminal): Promise<void> {
-  await withFleet(options, terminal, async (connection) => {
+  await withFleet({ ...options, recordsWaitMs: takeoverWaitMs }, terminal, async (connection) => {
     const api = planApiOf(connection);
     const filter = filterOf(options, identity === undefined ? [] : [identity]);
     for (const warning of await checkFilter(api, filter)) terminal.err(`warning: ${warning}\n`);
