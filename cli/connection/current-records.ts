@@ -8,7 +8,7 @@ import type { Connection } from './connect.js';
 
 type Call = Connection<unknown>['call'];
 
-/** The wait of a command without `--wait`. It covers a takeover in a cluster. */
+/** The wait of a command without `--wait`. It covers most takeovers in a cluster. */
 export const takeoverWaitMs = 60_000;
 const retryMs = 500;
 

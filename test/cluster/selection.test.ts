@@ -162,7 +162,7 @@ test('shows no node as well, and selects none, while its owner keeps its lease b
     out: expect.stringMatching(/counts may be out of date.*record that may be/s),
     err: warning,
   });
-  expect(await run('fleet --state shut-down --csv')).toMatchObject({ code: 0, err: warning });
+  expect(await run('fleet --state shut-down --json')).toMatchObject({ code: 0, err: warning });
   for (const command of ['update', 'restart'])
     expect(await run(`${command} --all --yes --wait 1s`)).toMatchObject({ code: 4, err: warning });
 

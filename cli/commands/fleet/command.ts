@@ -108,7 +108,7 @@ export function defineFleet(command: Command, terminal: Terminal): void {
     if (options.port !== undefined && options.format !== 'prometheus')
       throw new UsageError('--port needs --format prometheus');
     const allowIncomplete = options.watch ?? !(options.format || options.csv || options.json);
-    const recordsWaitMs = options.format && takeoverWaitMs;
+    const recordsWaitMs = options.format || options.csv ? takeoverWaitMs : undefined;
     return withFleet({ ...options, allowIncomplete, recordsWaitMs }, terminal, (connection) => {
       if (options.format) return printExport(connection, options, terminal);
       if (options.csv) return printCsv(connection, options, terminal);

@@ -24,7 +24,7 @@ export const peerTimeoutMs = { complete: 8_000, partial: 2_000 };
 export const retries = { withinMs: 3_000, intervalMs: 250 };
 /** The gap if every member has answered. */
 export const movingNodes: PeerFailure = {
-  message: 'some nodes are between owners',
+  message: 'some nodes are changing owner or have none',
   isTooOld: false,
 };
 

@@ -7,7 +7,7 @@ import { oneProfile } from '../../../test/support/profiles.js';
 import { parseQuery } from '../api/cluster/surveys.js';
 import { SiteWatch } from '../diagnosis/site-watch.js';
 import type { NodeSelection } from '../model/node-selection.js';
-import { partitionCount } from '../model/partition.js';
+import { partitionCount, partitionOf } from '../model/partition.js';
 import { MemoryRecordStore } from '../store/local/memory-record-store.js';
 import type { PeerFailure } from './coverage.js';
 import { HealthCache } from './health-cache.js';
@@ -108,6 +108,7 @@ it.each([
   ['a partition changes its owner', false, [unowned, peer], ['stored'], undefined],
   ['a partition stays without an owner', false, [unowned], ['stored'], [0, ...unowned.partitions]],
   ['a member is too old to answer', false, [{ ...silent, isTooOld: true }], ['stored'], undefined],
+  ['a member is too old and its own write is delayed', true, [{ ...silent, isTooOld: true }], ['stored'], []],
   ['a member does not answer', false, [silent], ['stored'], [0]],
   ['a member does not answer and its own write is delayed', true, [silent], ['stored'], []],
 ])(
@@ -125,6 +126,17 @@ it.each([
     expect(completeness.staleness?.currentPartitions).toEqual(current && new Set(current));
   },
 );
+
+it.each([
+  [['b'], undefined],
+  [['a', 'b'], silent.message],
+])('reports a silent member for the nodes %j only if it may own one', async (identities, why) => {
+  const { list, records } = memberWith(silent);
+  records.partitions = [partitionOf('b')];
+  const completeness: Completeness = {};
+  await list({ identities }, completeness);
+  expect(completeness.staleness?.why).toBe(why);
+});
 
 it('waits for a handover of partitions', async () => {
   const moving = { ...peer, partitions: partitions.slice(2), records: [] };

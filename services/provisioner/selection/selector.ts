@@ -11,6 +11,7 @@ import type { NodeRecords } from '../history/records/node-records.js';
 import type { RecordOrder, SortCursor } from '../model/node-order.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { type NodeSelection, ownerFiltersOf } from '../model/node-selection.js';
+import { partitionOf } from '../model/partition.js';
 import { firstInOrder, type Page, RecordPager } from '../store/local/record-order.js';
 import { StoreError } from '../store/log-store.js';
 import type { LogPosition, RecordCount } from '../store/node-record-store.js';
@@ -153,7 +154,9 @@ export class NodeSelector {
     read: (records: SelectorOptions['records']) => Promise<T>,
   ): Promise<T | undefined> {
     if (ownerFiltersOf(selection).length > 0) return undefined;
-    return await this.#store.read(() => read(this.#options.records), completeness);
+    const result = await this.#store.read(() => read(this.#options.records), completeness);
+    if (completeness?.staleness && !affects(completeness.staleness, selection)) delete completeness.staleness;
+    return result;
   }
 
   /** The other members have about as many nodes as this one. */
@@ -239,6 +242,11 @@ export class NodeSelector {
   #profileNames(): string[] {
     return this.#options.profiles?.current.profiles.map(({ settings }) => settings.name) ?? [];
   }
+}
+
+/** Returns false if the selection names only nodes whose records are current. */
+function affects({ currentPartitions }: Staleness, { identities }: NodeSelection): boolean {
+  return identities?.some((identity) => !currentPartitions.has(partitionOf(identity))) ?? true;
 }
 
 function completenessOf(surveys: readonly Survey[]): Completeness {

@@ -50,9 +50,11 @@ export class StoreReader {
       if (this.#hasFailedWrite) return undefined;
       if (completeness === undefined) return result;
       const current = surveys.filter(({ writes }) => writes === undefined);
+      const keepsUp = current.length === surveys.length;
+      if (gaps.length === 0) return keepsUp ? result : undefined;
       // A member before 0.6.0 cannot be asked about its writes.
-      const gap = gaps.find(({ isTooOld }) => !isTooOld);
-      if (gap === undefined) return current.length === surveys.length ? result : undefined;
+      const gap = gaps.find(({ isTooOld }) => !isTooOld || !keepsUp);
+      if (gap === undefined) return result;
       if (gap !== movingNodes || clock.monotonic() >= endsAt) {
         const currentPartitions = new Set(current.flatMap(({ partitions }) => partitions));
         completeness.staleness = { why: gap.message, currentPartitions };
