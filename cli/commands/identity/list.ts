@@ -13,6 +13,7 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { UsageError } from '../../command-error.js';
 import { type Connection, withFleet, withIdentities } from '../../connection/connect.js';
+import { takeoverWaitMs } from '../../connection/current-records.js';
 import type { ConnectionOptions } from '../../connection/options.js';
 import { allRecords } from '../../connection/records.js';
 import { filterOf } from '../../options/node-filter.js';
@@ -80,7 +81,9 @@ async function listUnbound(
   terminal: Terminal,
 ): Promise<void> {
   const bound = new Set(bindings.map(({ identity }) => identity));
-  const all = await withFleet(options, terminal, (fleet) => allRecords(fleet, filterOf(options, [])));
+  const all = await withFleet({ ...options, recordsWaitMs: takeoverWaitMs }, terminal, (fleet) =>
+    allRecords(fleet, filterOf(options, [])),
+  );
   const records = all.filter(
     ({ identity, confirmedAt }) => confirmedAt !== undefined && !bound.has(identity),
   );

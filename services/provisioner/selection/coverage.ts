@@ -22,7 +22,7 @@ export interface Coverage {
 export const peerTimeoutMs = { complete: 8_000, partial: 2_000 };
 /** Covers a handover of partitions, but not the expiry of a lost member's lease. */
 export const retries = { withinMs: 3_000, intervalMs: 250 };
-/** The gap if every member has answered. */
+/** A gap that no failed call explains, as during a handover. */
 export const movingNodes: PeerFailure = {
   message: 'some nodes are changing owner or have none',
   isTooOld: false,

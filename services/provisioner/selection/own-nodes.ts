@@ -47,8 +47,8 @@ export interface Survey {
   readonly stale?: readonly Identity[];
   /** Why a flush failed. */
   readonly writeError?: string | undefined;
-  /** In answer to `conditions`: set if the store lacks recent changes. Members before 0.7.0 omit it. */
-  readonly writes?: 'FAILING' | 'DELAYED' | undefined;
+  /** In answer to `conditions`: the state of the member's writes to the store. Members before 0.7.0 omit it. */
+  readonly writes?: 'CURRENT' | 'FAILING' | 'DELAYED' | undefined;
 }
 
 export interface OwnNodesOptions {
@@ -131,7 +131,7 @@ async function awaitRecentEdit(
 export function surveyWrites(records: OwnNodesOptions['records']): Survey {
   const survey = { partitions: records.partitions, revision: '', usedProfiles: [], records: [] };
   if (records.storeError !== undefined) return { ...survey, writes: 'FAILING' };
-  return records.isWriteDelayed ? { ...survey, writes: 'DELAYED' } : survey;
+  return { ...survey, writes: records.isWriteDelayed ? 'DELAYED' : 'CURRENT' };
 }
 
 async function checkConditions(

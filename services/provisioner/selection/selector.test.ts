@@ -22,6 +22,7 @@ const peer: Survey = {
   revision: '',
   usedProfiles: [],
   records: [nodeRecord('a')],
+  writes: 'CURRENT',
 };
 
 /** This member owns the node b, in one partition. Each survey gets the next answer, and then the last one again. */
@@ -61,8 +62,8 @@ it("merges the members' nodes in order", async () => {
 });
 
 it.each([
-  ['no member', undefined, undefined, ['stored']],
-  ['this member', 'timeout', undefined, ['a', 'b']],
+  ['no member', undefined, 'CURRENT' as const, ['stored']],
+  ['this member', 'timeout', 'CURRENT' as const, ['a', 'b']],
   ['another member', undefined, 'FAILING' as const, ['a', 'b']],
 ])('lists and counts the current records if %s fails to write them', async (_, own, other, expected) => {
   const summary = {
@@ -99,6 +100,8 @@ it('does not return to the store just because the member that failed to write ha
 
 const silent = { message: 'member m does not answer', isTooOld: false };
 const delayed = { ...peer, writes: 'DELAYED' } as const;
+const older = { ...peer, writes: undefined };
+const tooOld = { ...silent, isTooOld: true };
 const unowned = { ...peer, partitions: partitions.slice(2) };
 
 it.each([
@@ -107,8 +110,16 @@ it.each([
   ["another member's write is delayed", false, [delayed], ['a', 'b'], undefined],
   ['a partition changes its owner', false, [unowned, peer], ['stored'], undefined],
   ['a partition stays without an owner', false, [unowned], ['stored'], [0, ...unowned.partitions]],
-  ['a member is too old to answer', false, [{ ...silent, isTooOld: true }], ['stored'], undefined],
-  ['a member is too old and its own write is delayed', true, [{ ...silent, isTooOld: true }], ['stored'], []],
+  ['a member of 0.6.0 flushes its records', false, [older], ['stored'], undefined],
+  [
+    'a member of 0.6.0 fails to flush',
+    false,
+    [older, { ...older, writeError: 'full' }],
+    ['a', 'b'],
+    undefined,
+  ],
+  ['a member of 0.5.0 flushes its records', false, [tooOld, older], ['stored'], undefined],
+  ['a member is too old to flush', false, [tooOld], ['stored'], [0]],
   ['a member does not answer', false, [silent], ['stored'], [0]],
   ['a member does not answer and its own write is delayed', true, [silent], ['stored'], []],
 ])(

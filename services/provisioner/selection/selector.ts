@@ -244,7 +244,7 @@ export class NodeSelector {
   }
 }
 
-/** Returns false if the selection names only nodes whose records are current. */
+/** Returns false for a selection that names only nodes with current records. */
 function affects({ currentPartitions }: Staleness, { identities }: NodeSelection): boolean {
   return identities?.some((identity) => !currentPartitions.has(partitionOf(identity))) ?? true;
 }

@@ -1,15 +1,16 @@
-// Reads node records from the store. A stored record counts as current only if its owner reports that its writes keep up.
+// Reads node records from the store, and asks their owners to confirm that those records are current.
 
 import { sleep } from '../../../shared/async/clock.js';
 import {
   type Coverage,
   coverageOf,
   movingNodes,
+  type PeerFailure,
   peerTimeoutMs,
   retries,
   type SurveyPeers,
 } from './coverage.js';
-import { type OwnNodesOptions, surveyWrites } from './own-nodes.js';
+import { type OwnNodesOptions, type Query, type Survey, surveyWrites } from './own-nodes.js';
 
 export interface StoreReaderOptions extends Pick<OwnNodesOptions, 'records' | 'clock'> {
   readonly surveyPeers?: SurveyPeers | undefined;
@@ -35,9 +36,9 @@ export class StoreReader {
   }
 
   /**
-   * Returns undefined if the caller must ask the owners instead.
+   * Returns the stored result, or undefined to make the caller ask the owners instead.
    *
-   * @param completeness gets `staleness` unless the result is current. Without it, the result can lack delayed writes.
+   * @param completeness receives the `staleness` of an unconfirmed result. Without it, the result can lack delayed writes.
    * @throws the error of `read`
    */
   async read<T>(read: () => Promise<T>, completeness?: { staleness?: Staleness }): Promise<T | undefined> {
@@ -49,12 +50,9 @@ export class StoreReader {
       if (hasFailedWrite || gaps.length === 0) this.#hasFailedWrite = hasFailedWrite;
       if (this.#hasFailedWrite) return undefined;
       if (completeness === undefined) return result;
-      const current = surveys.filter(({ writes }) => writes === undefined);
-      const keepsUp = current.length === surveys.length;
-      if (gaps.length === 0) return keepsUp ? result : undefined;
-      // A member before 0.6.0 cannot be asked about its writes.
-      const gap = gaps.find(({ isTooOld }) => !isTooOld || !keepsUp);
-      if (gap === undefined) return result;
+      const current = surveys.filter(({ writes }) => writes === 'CURRENT');
+      const [gap] = gaps;
+      if (gap === undefined) return current.length === surveys.length ? result : undefined;
       if (gap !== movingNodes || clock.monotonic() >= endsAt) {
         const currentPartitions = new Set(current.flatMap(({ partitions }) => partitions));
         completeness.staleness = { why: gap.message, currentPartitions };
@@ -65,12 +63,25 @@ export class StoreReader {
   }
 
   async #readAndSurvey<T>(read: () => Promise<T>): Promise<Coverage & { readonly result: T }> {
-    const { records, surveyPeers } = this.#options;
-    // A query with no conditions only asks each member about its writes.
-    const [result, peers] = await Promise.all([
-      read(),
-      surveyPeers?.({ selection: {}, conditions: [] }, peerTimeoutMs.partial),
-    ]);
-    return { result, ...coverageOf(surveyWrites(records), peers) };
+    const [result, peers] = await Promise.all([read(), this.#surveyPeerWrites()]);
+    return { result, ...coverageOf(surveyWrites(this.#options.records), peers) };
   }
+
+  async #surveyPeerWrites(): ReturnType<SurveyPeers> {
+    const ask = async (query: Omit<Query, 'selection'>): ReturnType<SurveyPeers> =>
+      (await this.#options.surveyPeers?.({ selection: {}, ...query }, peerTimeoutMs.partial)) ?? [];
+    // A query with no conditions only asks each member about its writes.
+    const answers = await ask({ conditions: [] });
+    if (!answers.some(isFromOlderMember)) return answers;
+    // A member before 0.7.0 reports its writes only in answer to a flush.
+    return (await ask({ flush: true })).map((answer) =>
+      'partitions' in answer
+        ? { ...answer, writes: answer.writeError === undefined ? 'CURRENT' : 'FAILING' }
+        : answer,
+    );
+  }
+}
+
+function isFromOlderMember(answer: Survey | PeerFailure): boolean {
+  return 'partitions' in answer ? answer.writes === undefined : answer.isTooOld;
 }
