@@ -30,15 +30,15 @@ import { ConfigError } from '../../shared/config-error.js';
 import { proxyVariableFor } from '../../shared/net/proxy-variables.js';
 import { defaultPorts } from '../../shared/net/typed-address.js';
 import type { Secret } from '../../shared/trust/secret.js';
-import { CommandError, parseHelperCommand } from './configuration/helper/command.js';
-import { allowedNameProblem } from './credentials/csr/csr.js';
-import { DenyListError, defaultDenyPatterns, parseDenyList } from './credentials/csr/deny-list.js';
-import { readTokenFile, TokenFileError } from './credentials/tokens/token-file.js';
+import { allowedNameProblem } from './content/csr/csr.js';
+import { DenyListError, defaultDenyPatterns, parseDenyList } from './content/csr/deny-list.js';
+import { CommandError, parseHelperCommand } from './content/helper/command.js';
+import { readTokenFile, TokenFileError } from './content/tokens/token-file.js';
+import { confirmTimeoutMs } from './cycle/confirmations.js';
 import type { AttestationSettings } from './identity/attestation/tpm-list.js';
 import type { NodeKeysMode } from './model/binding.js';
 import { nodeKeysModes } from './model/binding.js';
 import type { CertificateSettings } from './model/certificate-settings.js';
-import { confirmTimeoutMs } from './run/confirmations.js';
 import { certificatesFields } from './settings/certificates.js';
 import {
   type ClusterSettings,

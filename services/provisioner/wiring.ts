@@ -3,17 +3,14 @@
 
 import type { Identity } from '../../shared/model/identity.js';
 import type { Readiness } from '../../shared/telemetry/monitor.js';
-import type { ContentResults } from './changes/content-results.js';
-import type { RolloutSite } from './changes/rollouts/context.js';
-import { type FleetWork, soleWork } from './cluster/fleet-work.js';
 import type { MemberWork } from './cluster/membership.js';
+import { type FleetWork, soleWork } from './cluster/partition-work.js';
 import type { ProvisionerConfig } from './config.js';
-import type { SiteWatch } from './diagnosis/site-watch.js';
-import type { Fleet } from './fleet/fleet.js';
-import type { OperatorPause } from './fleet/pause.js';
-import { logLines } from './history/events/log-lines.js';
-import { Announcer } from './history/records/announcer.js';
-import type { NodeRecords } from './history/records/node-records.js';
+import type { PresenceProbe } from './cycle/node-client/presence.js';
+import type { OperatorPause } from './cycle/queue/pause.js';
+import type { Fleet } from './cycle/queue/scheduler.js';
+import type { DiscoveryCas } from './cycle/sightings/discovery-cas.js';
+import type { SiteRefusals } from './cycle/sightings/site-refusals.js';
 import type { BindingCommands } from './identity/bindings/commands.js';
 import type { NodeKeys } from './identity/bindings/node-keys.js';
 import { recordedRetirements } from './identity/bindings/recorded-retirements.js';
@@ -21,19 +18,20 @@ import type { IssuedTokens } from './identity/tokens/issued-tokens.js';
 import type { EventSink } from './model/event.js';
 import { isCheckIn } from './model/node-event.js';
 import type { RevocationKind } from './model/revocation.js';
+import type { SiteWatch } from './monitoring/diagnosis/site-watch.js';
 import { createNodeMetrics } from './monitoring/metrics/nodes.js';
+import { HealthCache } from './monitoring/selection/health-cache.js';
+import { NodeSelector } from './monitoring/selection/selector.js';
 import type { Overview } from './monitoring/status/overview.js';
 import type { OperatorDirectory } from './operator/certificates/operator-directory.js';
 import type { OperatorControl } from './operator/operator-control.js';
 import type { Revocations } from './operator/revocations.js';
-import { HealthCache } from './selection/health-cache.js';
-import { NodeSelector } from './selection/selector.js';
 import { createBase, type Dependencies, type Later, type Overrides } from './startup/wiring/base.js';
 import { createCredentialLists } from './startup/wiring/credential-lists.js';
-import { createFleet, createIntake, createPause, createWork } from './startup/wiring/fleet.js';
 import { createStatus } from './startup/wiring/monitoring.js';
 import { createBindingWork, createControl, createEphemeralNames } from './startup/wiring/operator.js';
 import { createPlanners, type Planners } from './startup/wiring/plan.js';
+import { createFleet, createIntake, createPause, createWork } from './startup/wiring/queue.js';
 import { createRuns } from './startup/wiring/run.js';
 import { createNetwork } from './startup/wiring/transport.js';
 import {
@@ -46,12 +44,14 @@ import {
   createTracking,
   createUpdater,
 } from './startup/wiring/updates.js';
-import type { PresenceProbe } from './transport/presence.js';
-import type { DiscoveryCas } from './transport/sightings/discovery-cas.js';
-import type { SiteRefusals } from './transport/sightings/site-refusals.js';
-import type { CaApproval } from './updates/ca-approval.js';
+import { logLines } from './state/events/log-lines.js';
+import { Announcer } from './state/records/announcer.js';
+import type { NodeRecords } from './state/records/node-records.js';
+import type { ContentResults } from './updates/changes/content-results.js';
 import type { StoredDeliveries } from './updates/deliveries/deliveries.js';
 import type { Planner } from './updates/plan/planner.js';
+import type { RolloutSite } from './updates/rollouts/context.js';
+import type { CaApproval } from './updates/site-ca/ca-approval.js';
 import type { Updater } from './updates/updater.js';
 
 export type { Dependencies, Overrides };

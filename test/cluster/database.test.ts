@@ -5,9 +5,9 @@ import { chownSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { DatabaseError } from '../../services/provisioner/store/postgres/database.js';
-import { compatibleVersion, migrations } from '../../services/provisioner/store/postgres/migrations.js';
-import { openDatabase } from '../../services/provisioner/store/postgres/open-database.js';
+import { DatabaseError } from '../../services/provisioner/state/store/postgres/database.js';
+import { compatibleVersion, migrations } from '../../services/provisioner/state/store/postgres/migrations.js';
+import { openDatabase } from '../../services/provisioner/state/store/postgres/open-database.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
 

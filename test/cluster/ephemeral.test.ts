@@ -2,8 +2,8 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
-import { PostgresKeyedStore } from '../../services/provisioner/store/postgres/postgres-keyed.js';
-import { PostgresRecordStore } from '../../services/provisioner/store/postgres/postgres-records.js';
+import { PostgresKeyedStore } from '../../services/provisioner/state/store/postgres/postgres-keyed.js';
+import { PostgresRecordStore } from '../../services/provisioner/state/store/postgres/postgres-records.js';
 import { churn } from '../faults/model/ephemeral/churn.js';
 import { size } from '../fleets/sizes.js';
 import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';

@@ -3,9 +3,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
-import type { RecordBatch } from '../../services/provisioner/store/node-record-store.js';
-import { PostgresOwnershipStore } from '../../services/provisioner/store/postgres/ownership.js';
-import { PostgresRecordStore } from '../../services/provisioner/store/postgres/postgres-records.js';
+import type { RecordBatch } from '../../services/provisioner/state/store/node-record-store.js';
+import { PostgresOwnershipStore } from '../../services/provisioner/state/store/postgres/ownership.js';
+import { PostgresRecordStore } from '../../services/provisioner/state/store/postgres/postgres-records.js';
 import { FaultProxy } from '../support/fault-proxy.js';
 import { describeNodeRecordStore } from '../support/node-record-store-suite.js';
 import { checkedInRecord, nodeRecord } from '../support/node-records.js';

@@ -1,7 +1,7 @@
 // Runs the ownership conformance suite against PostgreSQL.
 
 import { onTestFinished } from 'vitest';
-import { PostgresOwnershipStore } from '../../services/provisioner/store/postgres/ownership.js';
+import { PostgresOwnershipStore } from '../../services/provisioner/state/store/postgres/ownership.js';
 import { describeOwnershipStore } from '../support/ownership-store-suite.js';
 import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
 

@@ -3,14 +3,14 @@
 import { expect, it, onTestFinished } from 'vitest';
 import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
-import { DatabaseUnavailableError } from '../../services/provisioner/store/database-health.js';
-import type { Database, Queryable } from '../../services/provisioner/store/postgres/database.js';
-import { inBulkTransaction } from '../../services/provisioner/store/postgres/import.js';
-import { PostgresOwnershipStore } from '../../services/provisioner/store/postgres/ownership.js';
-import { PostgresRecordStore } from '../../services/provisioner/store/postgres/postgres-records.js';
-import { isBackfilling } from '../../services/provisioner/store/postgres/record-side-tables.js';
-import { upkeepStep } from '../../services/provisioner/store/postgres/record-upkeep.js';
-import { readEntries } from '../../services/provisioner/store/snapshot/export.js';
+import { DatabaseUnavailableError } from '../../services/provisioner/state/store/database-health.js';
+import type { Database, Queryable } from '../../services/provisioner/state/store/postgres/database.js';
+import { inBulkTransaction } from '../../services/provisioner/state/store/postgres/import.js';
+import { PostgresOwnershipStore } from '../../services/provisioner/state/store/postgres/ownership.js';
+import { PostgresRecordStore } from '../../services/provisioner/state/store/postgres/postgres-records.js';
+import { isBackfilling } from '../../services/provisioner/state/store/postgres/record-side-tables.js';
+import { upkeepStep } from '../../services/provisioner/state/store/postgres/record-upkeep.js';
+import { readEntries } from '../../services/provisioner/state/store/snapshot/export.js';
 import { checkedInRecord, nodeRecord } from '../support/node-records.js';
 import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
 

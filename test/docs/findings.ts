@@ -1,6 +1,6 @@
 // Renders the manual's tables of findings, failure reasons and causes.
 
-import { findingCodes, rules } from '../../services/provisioner/diagnosis/rules.js';
+import { findingCodes, rules } from '../../services/provisioner/monitoring/diagnosis/rules.js';
 import { fillIn, renderAdvice } from '../../shared/model/advice.js';
 import { type Cause, causes, recordFailures } from '../../shared/model/causes.js';
 import { capitalise, markdownTable, type Regions } from './markdown.js';

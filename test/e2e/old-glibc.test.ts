@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { builtFile } from '../../cli/demo/launch/programs.js';
-import { readFailedExitCode } from '../../services/provisioner/store/local/inspection/result.js';
-import { requiredGlibc } from '../../services/provisioner/store/local/lmdb-library.js';
+import { readFailedExitCode } from '../../services/provisioner/state/store/local/inspection/result.js';
+import { requiredGlibc } from '../../services/provisioner/state/store/local/lmdb-library.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'slipway-glibc-'));
@@ -84,7 +84,7 @@ test.each([
 });
 
 test('the process that inspects a log does not report a failed read', () => {
-  const program = 'services/provisioner/store/local/inspection/main.js';
+  const program = 'services/provisioner/state/store/local/inspection/main.js';
   const { status, output } = runWithoutAddons('2.28', program, [join(site, 'data/events'), 'default']);
   expect(output).toContain(sentence);
   expect([null, 0, readFailedExitCode]).not.toContain(status);

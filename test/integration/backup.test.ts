@@ -26,7 +26,7 @@ import { type CaKind, caKinds } from '../../cli/site/file-table.js';
 import { siteFile } from '../../cli/site/layout.js';
 import { createApp } from '../../services/provisioner/app.js';
 import { loadProvisionerConfig } from '../../services/provisioner/config.js';
-import { maxNodeSecrets } from '../../services/provisioner/configuration/profiles/secret-values.js';
+import { maxNodeSecrets } from '../../services/provisioner/content/profiles/secret-values.js';
 import { sshAuthorityOf } from '../../services/provisioner/model/ca-approvals.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { describeBackups, siteToBackUp, storesOf } from '../support/backup-suite.js';

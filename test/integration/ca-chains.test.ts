@@ -5,12 +5,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
-import { CertificateIssuer } from '../../services/provisioner/credentials/certificates/issuer.js';
-import {
-  LocalSigner,
-  parseAuthority,
-} from '../../services/provisioner/credentials/certificates/local-signer.js';
-import { parseDenyList } from '../../services/provisioner/credentials/csr/deny-list.js';
+import { CertificateIssuer } from '../../services/provisioner/content/certificates/issuer.js';
+import { LocalSigner, parseAuthority } from '../../services/provisioner/content/certificates/local-signer.js';
+import { parseDenyList } from '../../services/provisioner/content/csr/deny-list.js';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
 import { systemClock as clock } from '../../shared/async/clock.js';
 import { messageOf } from '../../shared/errors.js';

@@ -9,12 +9,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createAuthorities } from '../../cli/site/certs/authorities.js';
 import { sitePaths } from '../../cli/site/file-table.js';
-import {
-  type OpenOptions,
-  openCertificates,
-} from '../../services/provisioner/credentials/certificates/open.js';
-import { VaultSigner } from '../../services/provisioner/credentials/certificates/vault-signer.js';
-import { parseDenyList } from '../../services/provisioner/credentials/csr/deny-list.js';
+import { type OpenOptions, openCertificates } from '../../services/provisioner/content/certificates/open.js';
+import { VaultSigner } from '../../services/provisioner/content/certificates/vault-signer.js';
+import { parseDenyList } from '../../services/provisioner/content/csr/deny-list.js';
 import { certificatesFields } from '../../services/provisioner/settings/certificates.js';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
 import { parseCredential } from '../../shared/agent/state/parse-credential.js';

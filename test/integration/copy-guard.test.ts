@@ -3,7 +3,7 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
 import { LiveProvisioners } from '../../services/discovery/registry/provisioners.js';
-import { CopyGuard, type SendHeartbeat } from '../../services/provisioner/transport/sightings/copy-guard.js';
+import { CopyGuard, type SendHeartbeat } from '../../services/provisioner/cycle/sightings/copy-guard.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import { FakeClock } from '../support/fakes/fake-clock.js';
 

@@ -2,8 +2,8 @@
 // number. Usage: event-log-writer.ts DATA_DIR
 
 import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
-import { EventLog } from '../../services/provisioner/history/events/log/event-log.js';
-import { openStore } from '../../services/provisioner/store/local/open.js';
+import { EventLog } from '../../services/provisioner/state/events/log/event-log.js';
+import { openStore } from '../../services/provisioner/state/store/local/open.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { event } from '../support/provisioning-events.js';

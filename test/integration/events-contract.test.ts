@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { maxWatches } from '../../services/provisioner/api/rpcs.js';
-import { StoreError } from '../../services/provisioner/store/log-store.js';
+import { StoreError } from '../../services/provisioner/state/store/log-store.js';
 import { newRunId } from '../../shared/model/identity.js';
 import { plain } from '../support/fakes/fake-event-log.js';
 import { FaultProxy } from '../support/fault-proxy.js';

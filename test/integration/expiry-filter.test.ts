@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../client/index.js';
 import { getFleetTotals, listNodeRecords } from '../../services/provisioner/api/node-records.js';
-import { MemoryRecordStore } from '../../services/provisioner/store/local/memory-record-store.js';
+import { MemoryRecordStore } from '../../services/provisioner/state/store/local/memory-record-store.js';
 import type {
   GetFleetTotalsRequest,
   ListNodeRecordsRequest,

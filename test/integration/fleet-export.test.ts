@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { listNodeRecords } from '../../services/provisioner/api/node-records.js';
 import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
-import { MemoryRecordStore } from '../../services/provisioner/store/local/memory-record-store.js';
+import { MemoryRecordStore } from '../../services/provisioner/state/store/local/memory-record-store.js';
 import type { ListNodeRecordsRequest } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { newBootId, newRunId } from '../../shared/model/identity.js';
 import { sourcesOf } from '../support/diagnosis.js';

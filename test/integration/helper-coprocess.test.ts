@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { z } from 'zod';
-import { interpretHelperResult } from '../../services/provisioner/configuration/helper/interpret-result.js';
-import { CoprocessPool } from '../../services/provisioner/configuration/helper/spawner/persistent/pool.js';
-import { PipePool } from '../../services/provisioner/configuration/helper/spawner/pipes.js';
+import { interpretHelperResult } from '../../services/provisioner/content/helper/interpret-result.js';
+import { CoprocessPool } from '../../services/provisioner/content/helper/spawner/persistent/pool.js';
+import { PipePool } from '../../services/provisioner/content/helper/spawner/pipes.js';
 import type {
   ProcessLoss,
   ProgramReport,
   Setup,
-} from '../../services/provisioner/configuration/helper/spawner/protocol.js';
+} from '../../services/provisioner/content/helper/spawner/protocol.js';
 import { HelperError } from '../../services/provisioner/model/helper.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { FakeClock } from '../support/fakes/fake-clock.js';

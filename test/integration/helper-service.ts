@@ -1,7 +1,7 @@
 // A minimal service for tests that kill it: sends one request to a helper and prints "answered". Usage:
 // helper-service.ts PROGRAM [persistent]
 
-import { createHelper } from '../../services/provisioner/configuration/helper/site-helper.js';
+import { createHelper } from '../../services/provisioner/content/helper/site-helper.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { inputOf } from './helper-support.js';

@@ -2,12 +2,9 @@
 
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { PipePool } from '../../services/provisioner/configuration/helper/spawner/pipes.js';
-import { startProgram } from '../../services/provisioner/configuration/helper/spawner/program.js';
-import type {
-  ProgramReport,
-  Setup,
-} from '../../services/provisioner/configuration/helper/spawner/protocol.js';
+import { PipePool } from '../../services/provisioner/content/helper/spawner/pipes.js';
+import { startProgram } from '../../services/provisioner/content/helper/spawner/program.js';
+import type { ProgramReport, Setup } from '../../services/provisioner/content/helper/spawner/protocol.js';
 import { systemClock } from '../../shared/async/clock.js';
 
 function setupOf(script: string): Setup {

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { csvHeader } from '../../cli/presentation/fleet/csv.js';
 import { connect } from '../../client/index.js';
 import { getFleetTotals, listNodeRecords } from '../../services/provisioner/api/node-records.js';
-import { MemoryRecordStore } from '../../services/provisioner/store/local/memory-record-store.js';
+import { MemoryRecordStore } from '../../services/provisioner/state/store/local/memory-record-store.js';
 import {
   type GetFleetTotalsRequest,
   ListNodeRecordsRequest,

@@ -2,8 +2,8 @@
 
 import { createServer, type Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { DiscoveryClient } from '../../services/provisioner/transport/sightings/discovery-client.js';
-import { Watch } from '../../services/provisioner/transport/sightings/watch.js';
+import { DiscoveryClient } from '../../services/provisioner/cycle/sightings/discovery-client.js';
+import { Watch } from '../../services/provisioner/cycle/sightings/watch.js';
 import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { FakeClock } from '../support/fakes/fake-clock.js';
 import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';

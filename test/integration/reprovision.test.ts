@@ -1,15 +1,15 @@
 // Tests reprovisioning of real agents over TLS: learned certificates, several secrets and lost replies.
 
 import { afterEach, describe, expect, it } from 'vitest';
-import type { FirstContact, NodeAgent } from '../../services/provisioner/model/node-agent.js';
-import type { NodeLocation } from '../../services/provisioner/operator/identify-node.js';
-import { stopNode } from '../../services/provisioner/operator/stop-node.js';
-import { Fences } from '../../services/provisioner/run/fences.js';
 import {
   createDialer,
   createFirstContact,
   type DialerOptions,
-} from '../../services/provisioner/transport/node-client/dialer.js';
+} from '../../services/provisioner/cycle/node-client/dialer.js';
+import { Fences } from '../../services/provisioner/cycle/run/fences.js';
+import type { FirstContact, NodeAgent } from '../../services/provisioner/model/node-agent.js';
+import type { NodeLocation } from '../../services/provisioner/operator/identify-node.js';
+import { stopNode } from '../../services/provisioner/operator/stop-node.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { type Identity, newRunId } from '../../shared/model/identity.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';

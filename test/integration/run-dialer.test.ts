@@ -5,13 +5,13 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Metadata, Server, ServerCredentials, type ServiceDefinition } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { createDialer, createFirstContact } from '../../services/provisioner/cycle/node-client/dialer.js';
 import {
   type CallFailure,
   type NodeAddress,
   type NodeAgent,
   NodeCallError,
 } from '../../services/provisioner/model/node-agent.js';
-import { createDialer, createFirstContact } from '../../services/provisioner/transport/node-client/dialer.js';
 import { systemClock } from '../../shared/async/clock.js';
 import {
   GetRunStatusResponse,

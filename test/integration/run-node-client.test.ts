@@ -3,14 +3,14 @@
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from 'node:net';
 import { type Metadata, Server, ServerCredentials, type ServiceDefinition, status } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
+import { createDialer } from '../../services/provisioner/cycle/node-client/dialer.js';
+import type { AttemptObserver } from '../../services/provisioner/cycle/node-client/node-client.js';
 import {
   type CallFailure,
   type CallLimits,
   type Dial,
   NodeCallError,
 } from '../../services/provisioner/model/node-agent.js';
-import { createDialer } from '../../services/provisioner/transport/node-client/dialer.js';
-import type { AttemptObserver } from '../../services/provisioner/transport/node-client/node-client.js';
 import { systemClock } from '../../shared/async/clock.js';
 import {
   ConfigureResponse,

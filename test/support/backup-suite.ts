@@ -5,10 +5,10 @@ import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFile
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { siteFile } from '../../cli/site/layout.js';
-import { RevisionStore } from '../../services/provisioner/changes/revisions/revision-store.js';
 import { loadProvisionerConfig } from '../../services/provisioner/config.js';
 import { allPartitions } from '../../services/provisioner/model/partition.js';
 import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.js';
+import { RevisionStore } from '../../services/provisioner/updates/revisions/revision-store.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { snapshot } from './directory-snapshot.js';

@@ -1,12 +1,18 @@
 // Connects the diagnosis and the selection of nodes to a record store, for tests without a provisioner.
 
 import type { RecordSources } from '../../services/provisioner/api/node-records.js';
-import { diagnose } from '../../services/provisioner/diagnosis/diagnose.js';
-import type { SiteState } from '../../services/provisioner/diagnosis/subject.js';
 import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
 import { partitionCount } from '../../services/provisioner/model/partition.js';
-import { HealthCache, type HealthCacheOptions } from '../../services/provisioner/selection/health-cache.js';
-import { NodeSelector, type SelectorOptions } from '../../services/provisioner/selection/selector.js';
+import { diagnose } from '../../services/provisioner/monitoring/diagnosis/diagnose.js';
+import type { SiteState } from '../../services/provisioner/monitoring/diagnosis/subject.js';
+import {
+  HealthCache,
+  type HealthCacheOptions,
+} from '../../services/provisioner/monitoring/selection/health-cache.js';
+import {
+  NodeSelector,
+  type SelectorOptions,
+} from '../../services/provisioner/monitoring/selection/selector.js';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 
 /** A site without claims, rollouts or faults. */

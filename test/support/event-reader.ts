@@ -1,14 +1,14 @@
 // A test subscriber to the event log that records the items it receives and can be stalled.
 
-import { CommitNotifier } from '../../services/provisioner/history/events/watch/commit-notifier.js';
-import { type EventFilter, everyEvent } from '../../services/provisioner/history/events/watch/filter.js';
-import { SliceCache } from '../../services/provisioner/history/events/watch/slice-cache.js';
+import { CommitNotifier } from '../../services/provisioner/state/events/watch/commit-notifier.js';
+import { type EventFilter, everyEvent } from '../../services/provisioner/state/events/watch/filter.js';
+import { SliceCache } from '../../services/provisioner/state/events/watch/slice-cache.js';
 import {
   type Position,
   resolveStart,
   type Start,
-} from '../../services/provisioner/history/events/watch/start.js';
-import { type WatchItem, watch } from '../../services/provisioner/history/events/watch/watch.js';
+} from '../../services/provisioner/state/events/watch/start.js';
+import { type WatchItem, watch } from '../../services/provisioner/state/events/watch/watch.js';
 import { TimeSlicer } from '../../shared/async/time-slicer.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { FakeClock } from './fakes/fake-clock.js';

@@ -2,7 +2,7 @@
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
-import type { KeyedStore, PutResult } from '../../services/provisioner/store/keyed-store.js';
+import type { KeyedStore, PutResult } from '../../services/provisioner/state/store/keyed-store.js';
 
 /** Creates empty storage for one test, and returns a function that opens a store on it. The suite closes the stores. */
 type KeyedStorage = () => Promise<() => Promise<KeyedStore<string>>>;

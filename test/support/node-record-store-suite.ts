@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { cursorOf, type SortCursor, type SortKey } from '../../services/provisioner/model/node-order.js';
 import type { NodeFilter, NodeRecord } from '../../services/provisioner/model/node-record.js';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
-import type { NodeRecordStore } from '../../services/provisioner/store/node-record-store.js';
+import type { NodeRecordStore } from '../../services/provisioner/state/store/node-record-store.js';
 import { newRunId } from '../../shared/model/identity.js';
 import { boot, identity } from './node-events.js';
 import { checkedInRecord, nodeRecord } from './node-records.js';

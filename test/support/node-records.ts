@@ -1,8 +1,8 @@
 // Sample node records.
 
-import type { RecordedEventSource } from '../../services/provisioner/history/records/node-records.js';
-import { newRecord } from '../../services/provisioner/history/records/record-change.js';
 import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
+import type { RecordedEventSource } from '../../services/provisioner/state/records/node-records.js';
+import { newRecord } from '../../services/provisioner/state/records/record-change.js';
 import { identity } from './node-events.js';
 
 /** An empty event log. */

@@ -8,7 +8,7 @@ import {
   downRetentionMs,
   type Heartbeat,
   type OwnershipStore,
-} from '../../services/provisioner/store/ownership-store.js';
+} from '../../services/provisioner/state/store/ownership-store.js';
 
 export interface OwnershipFixture {
   /** Returns a connection to the same empty store. */

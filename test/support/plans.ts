@@ -1,8 +1,8 @@
 // Sample inputs for deliveries and plans, and a store of deliveries in memory.
 
 import type { HelperInput } from '../../services/provisioner/model/helper.js';
-import { MemoryKeyedStore } from '../../services/provisioner/store/local/memory-keyed-store.js';
-import { MemoryRecordStore } from '../../services/provisioner/store/local/memory-record-store.js';
+import { MemoryKeyedStore } from '../../services/provisioner/state/store/local/memory-keyed-store.js';
+import { MemoryRecordStore } from '../../services/provisioner/state/store/local/memory-record-store.js';
 import {
   StoredDeliveries,
   type StoredDeliveriesOptions,

@@ -2,13 +2,13 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ProfileFiles } from '../../services/provisioner/configuration/profiles/files.js';
-import { type LoadedProfiles, loadProfiles } from '../../services/provisioner/configuration/profiles/load.js';
+import { ProfileFiles } from '../../services/provisioner/content/profiles/files.js';
+import { type LoadedProfiles, loadProfiles } from '../../services/provisioner/content/profiles/load.js';
 import {
   evaluateProfiles,
   type ProfileSet,
-} from '../../services/provisioner/configuration/profiles/profile-set.js';
-import type { SiteFeatures } from '../../services/provisioner/configuration/profiles/warnings.js';
+} from '../../services/provisioner/content/profiles/profile-set.js';
+import type { SiteFeatures } from '../../services/provisioner/content/profiles/warnings.js';
 import type { Identity } from '../../shared/model/identity.js';
 import { temporaryDirectory } from './temporary-directory.js';
 

@@ -1,7 +1,7 @@
 // A test site's key, which signs and verifies provisioning tokens and signs server tokens.
 
 import { randomBytes } from 'node:crypto';
-import type { SigningSource, SigningState } from '../../services/provisioner/credentials/tokens/signing.js';
+import type { SigningSource, SigningState } from '../../services/provisioner/content/tokens/signing.js';
 import { newKsuid } from '../../shared/trust/ksuid.js';
 import {
   mintProvisioningToken,

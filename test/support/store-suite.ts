@@ -4,12 +4,12 @@
 import { statSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
-import type { EventStore } from '../../services/provisioner/history/events/log/event-store.js';
-import { headerOf } from '../../services/provisioner/history/events/log/header.js';
 import type { Order } from '../../services/provisioner/model/log-reader.js';
 import { newCursor } from '../../services/provisioner/model/webhook.js';
 import type { MemberConfig } from '../../services/provisioner/settings/cluster.js';
 import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.js';
+import type { EventStore } from '../../services/provisioner/state/events/log/event-store.js';
+import { headerOf } from '../../services/provisioner/state/events/log/header.js';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { newRunId } from '../../shared/model/identity.js';

@@ -13,8 +13,8 @@ import { fromDuration } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventSink } from '../model/event.js';
 import type { BackupProbe } from '../monitoring/problems/backup-probe.js';
-import { StoreError } from '../store/log-store.js';
-import type { SnapshotSink } from '../store/snapshot/format.js';
+import { StoreError } from '../state/store/log-store.js';
+import type { SnapshotSink } from '../state/store/snapshot/format.js';
 import { callerOf } from './control-status.js';
 import { served } from './rpcs.js';
 

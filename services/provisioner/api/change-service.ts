@@ -9,9 +9,9 @@ import {
 import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { type ChangeHistory, findChange, type ListedChange } from '../changes/change-history.js';
-import type { Changes } from '../changes/changes.js';
-import { storableText } from '../history/records/storable-text.js';
+import { storableText } from '../state/records/storable-text.js';
+import { type ChangeHistory, findChange, type ListedChange } from '../updates/changes/change-history.js';
+import type { Changes } from '../updates/changes/changes.js';
 import { choices, identityArgument, identityPageToken, parseRequest } from './arguments.js';
 import { callerOf } from './control-status.js';
 import { toUndoDefaults, toWireChange, toWireReview } from './convert-change.js';

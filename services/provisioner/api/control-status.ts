@@ -7,7 +7,7 @@ import { noRevisionMessage } from '../../../shared/grpc/obstacle.js';
 import type { Authenticator } from '../../../shared/grpc/server/access.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import { roles } from '../../../shared/tls/roles.js';
-import { ControlError, type ControlErrorKind } from '../operator/control-error.js';
+import { ControlError, type ControlErrorKind } from '../model/control-error.js';
 import { InputError } from '../operator/dry-run/input.js';
 
 const codes: Readonly<Record<ControlErrorKind, status>> = {

@@ -7,9 +7,9 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { toDuration } from '../../../shared/grpc/time.js';
-import type { ListedChange } from '../changes/change-history.js';
-import type { ChangePage } from '../changes/change-plan.js';
-import type { FoundUndo } from '../changes/undo.js';
+import type { ListedChange } from '../updates/changes/change-history.js';
+import type { ChangePage } from '../updates/changes/change-plan.js';
+import type { FoundUndo } from '../updates/changes/undo.js';
 import { toWireNodePlan, toWirePlan } from './convert-plan.js';
 import { defaultWaitMs } from './rollout-service.js';
 

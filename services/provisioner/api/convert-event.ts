@@ -14,8 +14,8 @@ import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipw
 import { toWireServiceProblems } from '../../../shared/grpc/installation.js';
 import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { activationReason } from '../../../shared/model/activation-failure.js';
-import type { EncodeEvent } from '../history/events/log/event-log.js';
 import type { ProvisioningEvent } from '../model/event.js';
+import type { EncodeEvent } from '../state/events/log/event-log.js';
 import { toWireSummary } from './convert-summary.js';
 
 /** Identifies the provisioner that emits the events. */

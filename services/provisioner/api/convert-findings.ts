@@ -7,9 +7,14 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { optionalTimestamp, toDuration } from '../../../shared/grpc/time.js';
-import { findingCodes, type Rule, rules } from '../diagnosis/rules.js';
 import type { Finding, Health } from '../model/finding.js';
-import { type Cell, expiryHorizonsMs, type FindingGroup, type Summary } from '../selection/summary.js';
+import { findingCodes, type Rule, rules } from '../monitoring/diagnosis/rules.js';
+import {
+  type Cell,
+  expiryHorizonsMs,
+  type FindingGroup,
+  type Summary,
+} from '../monitoring/selection/summary.js';
 
 /** A member of a later release can send a code that is not in this table. */
 const knownRules: ReadonlyMap<string, Rule> = new Map(Object.entries(rules));

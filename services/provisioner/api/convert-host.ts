@@ -12,10 +12,10 @@ import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc
 import { activationReason } from '../../../shared/model/activation-failure.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import { joinSentences } from '../../../shared/text.js';
-import { colon } from '../diagnosis/format.js';
 import type { StepName } from '../model/event.js';
 import type { Finding } from '../model/finding.js';
 import type { OutcomeKind } from '../model/outcome.js';
+import { colon } from '../monitoring/diagnosis/format.js';
 import type { HostSummary, RunDetails } from '../monitoring/status/host-queries.js';
 import type { Wait as DomainWait } from '../monitoring/status/waits/wait.js';
 

@@ -3,8 +3,8 @@ import { NodeCondition } from '../../../shared/gen/slipway/provisioner/v1/fleet.
 import type { RunId } from '../../../shared/model/identity.js';
 import { quietSite } from '../../../test/support/diagnosis.js';
 import { nodeRecord } from '../../../test/support/node-records.js';
-import { diagnose } from '../diagnosis/diagnose.js';
 import type { NodeRecord } from '../model/node-record.js';
+import { diagnose } from '../monitoring/diagnosis/diagnose.js';
 import { toWireRecord } from './node-records.js';
 
 const runId = 'r1' as RunId;

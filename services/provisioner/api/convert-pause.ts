@@ -2,7 +2,7 @@
 
 import type { PauseStatus } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
-import type { PauseRecord } from '../store/pause-store.js';
+import type { PauseRecord } from '../state/store/pause-store.js';
 
 /** Converts the pause record, which is undefined if no operator has paused the provisioner. */
 export function toPauseStatus(record: PauseRecord | undefined): PauseStatus {

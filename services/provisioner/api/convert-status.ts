@@ -10,10 +10,10 @@ import type {
   QueueStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import type { WatchStatus } from '../cycle/sightings/watch.js';
 import { bySeverity } from '../model/problem.js';
 import type { CredentialState } from '../monitoring/status/credentials.js';
 import type { EventLogStatus, ProvisionerStatus } from '../monitoring/status/status.js';
-import type { WatchStatus } from '../transport/sightings/watch.js';
 import { toPauseStatus } from './convert-pause.js';
 
 /**

@@ -8,8 +8,8 @@ import {
   WatchEventsResponse,
   type Gap as WireGap,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { LogReplaced, Position } from '../history/events/watch/start.js';
 import type { LogGap } from '../model/log-reader.js';
+import type { LogReplaced, Position } from '../state/events/watch/start.js';
 
 const lengthDelimited = 2;
 const tags = {

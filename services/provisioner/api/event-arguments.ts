@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { parseIdentity, parseRunId } from '../../../shared/model/identity.js';
-import { type EventFilter, everyEvent } from '../history/events/watch/filter.js';
+import { type EventFilter, everyEvent } from '../state/events/watch/filter.js';
 import { choices, identityPrefixArgument, invalidIdentityMessage } from './arguments.js';
 
 const uuidPattern = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;

@@ -12,7 +12,7 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { StoreError } from '../store/log-store.js';
+import { StoreError } from '../state/store/log-store.js';
 import { type ListedLog, listEvents } from './list-events.js';
 import { served } from './rpcs.js';
 import { EventWatches } from './watch-events.js';

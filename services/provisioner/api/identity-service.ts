@@ -23,15 +23,15 @@ import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { toWireRefusal } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
-import type { ProfileSource } from '../configuration/profiles/profile-source.js';
-import { storableText } from '../history/records/storable-text.js';
+import type { ProfileSource } from '../content/profiles/profile-source.js';
 import { listBindings } from '../identity/bindings/bindings.js';
 import type { BindingCommands } from '../identity/bindings/commands.js';
 import type { EnrolmentSwitch } from '../identity/bindings/enrolment-switch.js';
 import { type KeyRefusals, maxPendingMachines } from '../identity/bindings/key-refusals.js';
 import { findRemains, type Remains, type RemainsSources } from '../identity/bindings/remains.js';
 import { type Binding, type NamePolicy, needsJwt, rebindableForMs } from '../model/binding.js';
-import type { KeyedStore } from '../store/keyed-store.js';
+import { storableText } from '../state/records/storable-text.js';
+import type { KeyedStore } from '../state/store/keyed-store.js';
 import {
   identityArgument,
   identityPageToken,

@@ -9,7 +9,7 @@ import {
   Host as WireHost,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
-import type { HostState } from '../fleet/admission.js';
+import type { HostState } from '../cycle/queue/admission.js';
 import type { HostQueries } from '../monitoring/status/host-queries.js';
 import { choices, identityPrefixArgument, pageSizeArgument, parseRequest } from './arguments.js';
 import { toHost } from './convert-host.js';

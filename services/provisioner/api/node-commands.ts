@@ -20,7 +20,7 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
-import type { ProfileSource } from '../configuration/profiles/profile-source.js';
+import type { ProfileSource } from '../content/profiles/profile-source.js';
 import type { StopAction } from '../model/event.js';
 import { maxDeferralMs } from '../model/outcome.js';
 import type { OperatorControl } from '../operator/operator-control.js';

@@ -8,11 +8,11 @@ import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.
 import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { quote } from '../../../shared/text.js';
-import { findingCodes } from '../diagnosis/rules.js';
 import { healths } from '../model/finding.js';
 import { nodeStates } from '../model/node-record.js';
 import type { NodeSelection } from '../model/node-selection.js';
-import { SelectionError } from '../selection/selector.js';
+import { findingCodes } from '../monitoring/diagnosis/rules.js';
+import { SelectionError } from '../monitoring/selection/selector.js';
 import { choices, identityArgument, identityPrefixArgument } from './arguments.js';
 
 const maxLabels = 16;

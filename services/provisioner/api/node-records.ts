@@ -20,8 +20,6 @@ import { countFitting } from '../../../shared/grpc/pages.js';
 import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
 import { renderAdvice } from '../../../shared/model/advice.js';
 import { findCause } from '../../../shared/model/causes.js';
-import { circumstancesOf } from '../diagnosis/circumstances.js';
-import type { SiteWatch } from '../diagnosis/site-watch.js';
 import type { Diagnosis } from '../model/finding.js';
 import { runningClone } from '../model/node-condition.js';
 import {
@@ -33,7 +31,9 @@ import {
 } from '../model/node-record.js';
 import { ownerFiltersOf } from '../model/node-selection.js';
 import { partitionOf } from '../model/partition.js';
-import type { Completeness, NodeSelector } from '../selection/selector.js';
+import { circumstancesOf } from '../monitoring/diagnosis/circumstances.js';
+import type { SiteWatch } from '../monitoring/diagnosis/site-watch.js';
+import type { Completeness, NodeSelector } from '../monitoring/selection/selector.js';
 import { pageSizeArgument, parseRequest } from './arguments.js';
 import { toFleetHealth, toWireFinding } from './convert-findings.js';
 import { toInstallationStatus, toWireClone } from './convert-installation.js';

@@ -13,7 +13,7 @@ import { unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { PeerSettings } from '../cluster/peer-settings.js';
-import { maxReloadWaitMs } from '../configuration/profiles/profile-source.js';
+import { maxReloadWaitMs } from '../content/profiles/profile-source.js';
 import type { Planner } from '../updates/plan/planner.js';
 import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
 import { noRevisionError } from './control-status.js';

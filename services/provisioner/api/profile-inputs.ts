@@ -10,14 +10,14 @@ import {
   NodeProfileInput,
 } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
 import { encodePageToken } from '../../../shared/grpc/pages.js';
-import { readJson } from '../configuration/profiles/profile-set.js';
+import { readJson } from '../content/profiles/profile-set.js';
 import { readBinding } from '../identity/bindings/bindings.js';
 import type { Deliveries } from '../model/delivery.js';
 import { matchRecord } from '../model/delivery-match.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { ownerFiltersOf } from '../model/node-selection.js';
-import type { Completeness, NodeSelector } from '../selection/selector.js';
-import type { KeyedStore } from '../store/keyed-store.js';
+import type { Completeness, NodeSelector } from '../monitoring/selection/selector.js';
+import type { KeyedStore } from '../state/store/keyed-store.js';
 import { unpackInput } from '../updates/deliveries/stored-input.js';
 import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
 import { nodeFilterArgument, selectionFailure } from './node-filter-argument.js';

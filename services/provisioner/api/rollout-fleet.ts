@@ -6,8 +6,8 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { obstacleOf } from '../../../shared/grpc/obstacle.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { toDuration } from '../../../shared/grpc/time.js';
-import type { RolloutFleet } from '../changes/rollouts/context.js';
 import { rolloutCaller } from '../model/rollout-caller.js';
+import type { RolloutFleet } from '../updates/rollouts/context.js';
 import { callOwnApi } from './cluster/local-method.js';
 
 /** UpdateNode accepts no longer wait. */

@@ -20,8 +20,10 @@ import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import { maxBatchSize, nodesPerPart } from '../../../shared/model/rollout-limits.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { type AttentionSources, RolloutAttention } from '../changes/rollouts/attention.js';
-import type { RolloutContext, RolloutSite } from '../changes/rollouts/context.js';
+import type { ProfileSource } from '../content/profiles/profile-source.js';
+import { asEstimate } from '../model/fingerprint.js';
+import { type AttentionSources, RolloutAttention } from '../updates/rollouts/attention.js';
+import type { RolloutContext, RolloutSite } from '../updates/rollouts/context.js';
 import {
   absentPositions,
   catchUpDeadline,
@@ -30,12 +32,10 @@ import {
   type Rollout,
   untouchedCount,
   untouchedPositions,
-} from '../changes/rollouts/rollout.js';
-import { entriesPerPage } from '../changes/rollouts/rollout-store.js';
-import { type RolloutRequest, Rollouts } from '../changes/rollouts/rollouts.js';
-import { describeWait } from '../changes/rollouts/waits.js';
-import type { ProfileSource } from '../configuration/profiles/profile-source.js';
-import { asEstimate } from '../model/fingerprint.js';
+} from '../updates/rollouts/rollout.js';
+import { entriesPerPage } from '../updates/rollouts/rollout-store.js';
+import { type RolloutRequest, Rollouts } from '../updates/rollouts/rollouts.js';
+import { describeWait } from '../updates/rollouts/waits.js';
 import { choices, fingerprintArgument, identityArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
 import { rolloutFleet } from './rollout-fleet.js';

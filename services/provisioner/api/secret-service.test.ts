@@ -7,9 +7,9 @@ import {
 import { maxStoredSecretBytes } from '../../../shared/model/secret-name.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { Secret } from '../../../shared/trust/secret.js';
-import { SecretStore } from '../configuration/profiles/secrets/secret-store.js';
-import { MemoryKeyedStore } from '../store/local/memory-keyed-store.js';
-import { StoreError } from '../store/log-store.js';
+import { SecretStore } from '../content/profiles/secrets/secret-store.js';
+import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.js';
+import { StoreError } from '../state/store/log-store.js';
 import { callLocally, type LocalMethod } from './cluster/local-method.js';
 import { secretService } from './secret-service.js';
 

@@ -20,12 +20,12 @@ import {
 } from '../../../shared/model/secret-name.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import type { SecretCommands } from '../changes/secrets/secret-commands.js';
-import { decodeProfileText } from '../configuration/profiles/files.js';
-import { parseSecret } from '../configuration/profiles/secret-values.js';
-import { storableText } from '../history/records/storable-text.js';
+import { decodeProfileText } from '../content/profiles/files.js';
+import { parseSecret } from '../content/profiles/secret-values.js';
 import { ProfileError } from '../model/profile.js';
-import { StoreError } from '../store/log-store.js';
+import { storableText } from '../state/records/storable-text.js';
+import { StoreError } from '../state/store/log-store.js';
+import type { SecretCommands } from '../updates/secrets/secret-commands.js';
 import { identityArgument, pageSizeArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
 import { publishingOff } from './revision-service.js';

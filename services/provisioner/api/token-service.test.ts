@@ -18,8 +18,8 @@ import { spendUse } from '../identity/bindings/token-uses.js';
 import { IssuedTokens, maxIssuedTokens } from '../identity/tokens/issued-tokens.js';
 import type { Applicant } from '../model/binding.js';
 import { Revocations } from '../operator/revocations.js';
-import { MemoryKeyedStore } from '../store/local/memory-keyed-store.js';
-import { StoreError } from '../store/log-store.js';
+import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.js';
+import { StoreError } from '../state/store/log-store.js';
 import { callLocally, type LocalMethod } from './cluster/local-method.js';
 import { tokenService } from './token-service.js';
 

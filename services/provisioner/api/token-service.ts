@@ -28,12 +28,12 @@ import {
 import { maxRevocations, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { PeerSettings } from '../cluster/peer-settings.js';
-import { CannotSignError } from '../credentials/tokens/limited-token-signer.js';
-import { storableText } from '../history/records/storable-text.js';
+import { CannotSignError } from '../content/tokens/limited-token-signer.js';
 import { type IssuedTokens, type ListedToken, TokensLimitError } from '../identity/tokens/issued-tokens.js';
 import type { JoinRuleSettings } from '../model/join.js';
 import type { Revocations } from '../operator/revocations.js';
-import { StoreError } from '../store/log-store.js';
+import { storableText } from '../state/records/storable-text.js';
+import { StoreError } from '../state/store/log-store.js';
 import { choices, pageSizeArgument, parseRequest } from './arguments.js';
 import { callerOf } from './control-status.js';
 import { served } from './rpcs.js';

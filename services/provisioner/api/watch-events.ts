@@ -6,18 +6,18 @@ import type { Clock } from '../../../shared/async/clock.js';
 import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { WatchEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { CommitNotifier } from '../history/events/watch/commit-notifier.js';
-import type { Batch } from '../history/events/watch/log-slice.js';
-import { SliceCache } from '../history/events/watch/slice-cache.js';
+import type { EventLogReader } from '../model/log-reader.js';
+import { CommitNotifier } from '../state/events/watch/commit-notifier.js';
+import type { Batch } from '../state/events/watch/log-slice.js';
+import { SliceCache } from '../state/events/watch/slice-cache.js';
 import {
   NotReachedError,
   type Position,
   type ResolvedStart,
   resolveStart,
   type Start,
-} from '../history/events/watch/start.js';
-import { type WatchItem, watch } from '../history/events/watch/watch.js';
-import type { EventLogReader } from '../model/log-reader.js';
+} from '../state/events/watch/start.js';
+import { type WatchItem, watch } from '../state/events/watch/watch.js';
 import { parseRequest } from './arguments.js';
 import { encodeBatch, encodeBookmark, encodeGap } from './encode-events.js';
 import { filterSchema, positionSchema } from './event-arguments.js';

@@ -21,7 +21,7 @@ import type { EventSink } from '../model/event.js';
 import { webhookNamePattern } from '../model/webhook.js';
 import type { SkipResult } from '../monitoring/webhooks/delivery.js';
 import type { OwnedWebhookStatus, Webhooks } from '../monitoring/webhooks/webhooks.js';
-import { StoreError } from '../store/log-store.js';
+import { StoreError } from '../state/store/log-store.js';
 import { parseRequest } from './arguments.js';
 import { callerOf } from './control-status.js';
 import { served } from './rpcs.js';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
 import { MembershipHarness } from '../../../test/support/harnesses/membership-harness.js';
-import { Breaker } from '../fleet/breaker.js';
+import { Breaker } from '../cycle/queue/breaker.js';
 import { Fitness, type FitnessSources, helperTrial } from './fitness.js';
 import { standbyAfterMs } from './membership.js';
 

@@ -2,9 +2,9 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { TlsFiles } from '../../../shared/tls/tls-files.js';
-import type { SigningFiles } from '../credentials/tokens/signing.js';
-import type { Breaker } from '../fleet/breaker.js';
-import type { Sightings } from '../transport/sightings/sightings.js';
+import type { SigningFiles } from '../content/tokens/signing.js';
+import type { Breaker } from '../cycle/queue/breaker.js';
+import type { Sightings } from '../cycle/sightings/sightings.js';
 
 export interface FitnessSources {
   readonly sightings: Pick<Sightings, 'connected'>;

@@ -6,10 +6,10 @@ import { loggerTo } from '../../../shared/telemetry/logger.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { type Link, leaseMs, MembershipHarness } from '../../../test/support/harnesses/membership-harness.js';
 import { allPartitions } from '../model/partition.js';
-import { LocalOwnershipStore } from '../store/local/ownership.js';
-import { soleWork } from './fleet-work.js';
+import { LocalOwnershipStore } from '../state/store/local/ownership.js';
 import { leaseWindowMs } from './lease-length.js';
 import { Membership, type MemberWork, standbyAfterMs } from './membership.js';
+import { soleWork } from './partition-work.js';
 import { shareOf } from './placement.js';
 
 const working = (member: Membership) => (member.hasLease ? member.partitions : []);

@@ -8,7 +8,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import type { ClusterView, Member, MemberInfo, Ownership } from '../model/member.js';
 import { allPartitions, partitionOf } from '../model/partition.js';
-import type { Heartbeat, OwnershipStore } from '../store/ownership-store.js';
+import type { Heartbeat, OwnershipStore } from '../state/store/ownership-store.js';
 import { Lease } from './lease.js';
 import { LeaseLength } from './lease-length.js';
 import { type PartitionHandler, Partitions } from './partitions.js';

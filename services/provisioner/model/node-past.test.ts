@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
 import { FleetHarness, failure, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
 import { boot, identity, provisionedEvent, sighted } from '../../../test/support/node-events.js';
-import { takenOver } from '../history/records/changes.js';
+import { takenOver } from '../state/records/changes.js';
 import { isUpgradedBoot, recentReturns, upgradedFrom } from './node-past.js';
 import type { Outcome } from './outcome.js';
 

@@ -5,13 +5,13 @@ import type { ConfigSource } from '../../../shared/config/load.js';
 import { ConfigError, type Problem } from '../../../shared/config-error.js';
 import { finishCheck, warningsTo } from '../../../shared/process/config-check.js';
 import { loadProvisionerConfig } from '../config.js';
-import { findCommandProblem } from '../configuration/helper/command.js';
-import { ProfileFiles, readBounded } from '../configuration/profiles/files.js';
-import { loadProfiles } from '../configuration/profiles/load.js';
-import { type SiteFeatures, siteFeatures } from '../configuration/profiles/warnings.js';
+import { findCommandProblem } from '../content/helper/command.js';
+import { ProfileFiles, readBounded } from '../content/profiles/files.js';
+import { loadProfiles } from '../content/profiles/load.js';
+import { type SiteFeatures, siteFeatures } from '../content/profiles/warnings.js';
 import { tracingEndpoint } from '../monitoring/tracing/open-tracer.js';
 import { openTrust } from '../startup/trust.js';
-import { findDataDirProblem } from '../store/local/data-dir.js';
+import { findDataDirProblem } from '../state/store/local/data-dir.js';
 
 /** @throws ConfigError listing every problem */
 export async function checkProvisioner(source: ConfigSource, warn: (warning: string) => void): Promise<void> {

@@ -2,15 +2,15 @@
 
 import { messageOf } from '../../../shared/errors.js';
 import type { RestoreTarget } from '../restore/pending-restore.js';
-import { hasKeyedJournal } from '../store/local/keyed-journal.js';
-import { LmdbLoadError } from '../store/local/lmdb-library.js';
-import { hasEmbeddedLog, LogInUseError, openExistingStore } from '../store/local/open.js';
-import { PauseFile } from '../store/local/pause-file.js';
-import { withJournals } from '../store/local/scan-journals.js';
-import { Database } from '../store/postgres/database.js';
-import { exportDatabase, exportJournals } from '../store/snapshot/export.js';
-import type { SnapshotSink } from '../store/snapshot/format.js';
-import type { Progress } from '../store/transfer.js';
+import { hasKeyedJournal } from '../state/store/local/keyed-journal.js';
+import { LmdbLoadError } from '../state/store/local/lmdb-library.js';
+import { hasEmbeddedLog, LogInUseError, openExistingStore } from '../state/store/local/open.js';
+import { PauseFile } from '../state/store/local/pause-file.js';
+import { withJournals } from '../state/store/local/scan-journals.js';
+import { Database } from '../state/store/postgres/database.js';
+import { exportDatabase, exportJournals } from '../state/store/snapshot/export.js';
+import type { SnapshotSink } from '../state/store/snapshot/format.js';
+import type { Progress } from '../state/store/transfer.js';
 
 export type { SnapshotSink };
 

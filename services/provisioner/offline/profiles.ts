@@ -5,11 +5,11 @@ export {
   bundleProblem,
   loadBundle,
   PublishableFiles,
-} from '../configuration/profiles/bundle.js';
-export { columnName, columnProblem } from '../configuration/profiles/data-table.js';
-export { type FileKind, ProfileFiles, readBounded } from '../configuration/profiles/files.js';
-export { type LoadedProfiles, type LoadOptions, loadProfiles } from '../configuration/profiles/load.js';
-export { profileNotes } from '../configuration/profiles/notes.js';
+} from '../content/profiles/bundle.js';
+export { columnName, columnProblem } from '../content/profiles/data-table.js';
+export { type FileKind, ProfileFiles, readBounded } from '../content/profiles/files.js';
+export { type LoadedProfiles, type LoadOptions, loadProfiles } from '../content/profiles/load.js';
+export { profileNotes } from '../content/profiles/notes.js';
 export {
   type Evaluation,
   evaluateProfiles,
@@ -17,6 +17,6 @@ export {
   type ProfileSet,
   RenderError,
   readJson,
-} from '../configuration/profiles/profile-set.js';
+} from '../content/profiles/profile-set.js';
 export { ProfileError } from '../model/profile.js';
-export { rowMatcherOf } from '../selection/row-matcher.js';
+export { rowMatcherOf } from '../monitoring/selection/row-matcher.js';

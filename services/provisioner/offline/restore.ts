@@ -11,7 +11,7 @@ export {
   StoreExistsError,
 } from '../restore/pending-restore.js';
 export { readUrlFile } from '../settings/cluster.js';
-export { importDataDir } from '../store/import-data-dir.js';
-export { SnapshotFile, SnapshotParser, type SnapshotSummary } from '../store/snapshot/read.js';
-export { storeFiles, withOldStores } from '../store/snapshot/replace-data-dir.js';
-export type { Progress, ReportBytes } from '../store/transfer.js';
+export { importDataDir } from '../state/store/import-data-dir.js';
+export { SnapshotFile, SnapshotParser, type SnapshotSummary } from '../state/store/snapshot/read.js';
+export { storeFiles, withOldStores } from '../state/store/snapshot/replace-data-dir.js';
+export type { Progress, ReportBytes } from '../state/store/transfer.js';

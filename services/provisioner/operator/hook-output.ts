@@ -3,11 +3,11 @@
 
 import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
+import { describe } from '../cycle/run/retry/retry-policy.js';
+import { Session } from '../cycle/run/session.js';
+import { ControlError } from '../model/control-error.js';
 import { NodeCallError } from '../model/node-agent.js';
 import type { NodeRecord } from '../model/node-record.js';
-import { describe } from '../run/retry/retry-policy.js';
-import { Session } from '../run/session.js';
-import { ControlError } from './control-error.js';
 import { type IdentifiedNode, type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
 import { toControlError } from './node-refusal.js';
 

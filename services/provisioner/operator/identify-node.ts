@@ -5,6 +5,13 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.js';
 import {
+  awaitsStream,
+  describe,
+  failedBy,
+  showsAnotherCertificate,
+} from '../cycle/run/retry/retry-policy.js';
+import { ControlError } from '../model/control-error.js';
+import {
   type Contact,
   type Dial,
   type FirstContact,
@@ -13,8 +20,6 @@ import {
   NodeCallError,
   type NodeDescription,
 } from '../model/node-agent.js';
-import { awaitsStream, describe, failedBy, showsAnotherCertificate } from '../run/retry/retry-policy.js';
-import { ControlError } from './control-error.js';
 
 export interface IdentifyOptions {
   readonly dial: Dial;

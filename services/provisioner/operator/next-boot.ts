@@ -2,7 +2,7 @@
 
 import { sleep } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
-import { ControlError } from './control-error.js';
+import { ControlError } from '../model/control-error.js';
 import { type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
 import type { ContactedBoot } from './stop-node.js';
 

@@ -2,10 +2,10 @@
 
 import { parseAgentReason } from '../../../shared/grpc/reasons.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import { describe } from '../cycle/run/retry/retry-policy.js';
+import { ControlError } from '../model/control-error.js';
 import type { CallFailure } from '../model/node-agent.js';
 import type { Outcome } from '../model/outcome.js';
-import { describe } from '../run/retry/retry-policy.js';
-import { ControlError } from './control-error.js';
 
 /** @param outcome the outcome that a run would have after this failure */
 export function toControlError(identity: Identity, failure: CallFailure, outcome?: Outcome): ControlError {

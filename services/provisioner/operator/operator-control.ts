@@ -3,16 +3,16 @@
 
 import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
-import type { ReleaseResult } from '../fleet/operator-requests.js';
-import { sighted } from '../history/records/changes.js';
-import type { NodeRecords } from '../history/records/node-records.js';
-import { callEnded } from '../history/records/record-change.js';
-import { storableText } from '../history/records/storable-text.js';
+import type { ReleaseResult } from '../cycle/queue/operator-requests.js';
 import type { Binding } from '../model/binding.js';
+import { ControlError, refuseIfRetired } from '../model/control-error.js';
 import type { EventSink, StopAction } from '../model/event.js';
 import type { NodeRecord, OperatorCall } from '../model/node-record.js';
 import type { HostSummary } from '../monitoring/status/host-queries.js';
-import { ControlError, refuseIfRetired } from './control-error.js';
+import { sighted } from '../state/records/changes.js';
+import type { NodeRecords } from '../state/records/node-records.js';
+import { callEnded } from '../state/records/record-change.js';
+import { storableText } from '../state/records/storable-text.js';
 import { type DryRun, type DryRunInput, type DryRunOptions, dryRun } from './dry-run/dry-run.js';
 import { fetchHookOutput } from './hook-output.js';
 import type { NodeLocation } from './identify-node.js';

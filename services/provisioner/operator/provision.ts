@@ -1,11 +1,11 @@
 // Implements ProvisionHost: queues a host immediately, after identifying its node if necessary.
 
 import type { Identity } from '../../../shared/model/identity.js';
-import type { HostReader } from '../fleet/host-reader.js';
-import type { OperatorRequests, RejectReason } from '../fleet/operator-requests.js';
-import type { NodeRecords } from '../history/records/node-records.js';
+import type { HostReader } from '../cycle/queue/host-reader.js';
+import type { OperatorRequests, RejectReason } from '../cycle/queue/operator-requests.js';
+import { ControlError } from '../model/control-error.js';
 import type { SightedNode } from '../model/node-event.js';
-import { ControlError } from './control-error.js';
+import type { NodeRecords } from '../state/records/node-records.js';
 import { type IdentifiedNode, type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
 import { recordedLocation } from './recorded-location.js';
 

@@ -4,12 +4,12 @@ import { backoffMs } from '../../../shared/async/backoff.js';
 import { sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import { isCallHome } from '../../../shared/model/route.js';
+import { describe, isTransient, showsAnotherCertificate } from '../cycle/run/retry/retry-policy.js';
+import { getRunStatus } from '../cycle/run/retry/run-status.js';
+import type { Session } from '../cycle/run/session.js';
+import { ControlError } from '../model/control-error.js';
 import type { StopAction } from '../model/event.js';
 import { type CallFailure, type CallLimits, type NodeAgent, NodeCallError } from '../model/node-agent.js';
-import { describe, isTransient, showsAnotherCertificate } from '../run/retry/retry-policy.js';
-import { getRunStatus } from '../run/retry/run-status.js';
-import type { Session } from '../run/session.js';
-import { ControlError } from './control-error.js';
 import type { IdentifiedNode, IdentifyOptions } from './identify-node.js';
 import { stopCalls } from './stop-calls.js';
 

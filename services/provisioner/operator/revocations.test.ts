@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { systemClock } from '../../../shared/async/clock.js';
 import { RevokedKeys } from '../../../shared/tls/revoked-keys.js';
 import type { RevocationKind } from '../model/revocation.js';
-import { MemoryKeyedStore } from '../store/local/memory-keyed-store.js';
+import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.js';
 import { Revocations } from './revocations.js';
 
 const [space, key] = ['revoked-operators', 'ab'.repeat(32)];

@@ -9,10 +9,10 @@ import {
   revocationsCapacity,
   sha256Pattern,
 } from '../../../shared/trust/stored-revocations.js';
+import type { RevocationReach, Sightings } from '../cycle/sightings/sightings.js';
 import type { EventSink } from '../model/event.js';
 import type { RevocationKind } from '../model/revocation.js';
-import type { KeyedStore } from '../store/keyed-store.js';
-import type { RevocationReach, Sightings } from '../transport/sightings/sightings.js';
+import type { KeyedStore } from '../state/store/keyed-store.js';
 
 export interface RevocationsOptions {
   readonly kind: RevocationKind;

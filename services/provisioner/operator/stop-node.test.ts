@@ -10,9 +10,9 @@ import {
   status,
   timedOut,
 } from '../../../test/support/fakes/fake-node-agent.js';
+import { Fences } from '../cycle/run/fences.js';
+import { ControlError } from '../model/control-error.js';
 import type { StopAction } from '../model/event.js';
-import { Fences } from '../run/fences.js';
-import { ControlError } from './control-error.js';
 import type { NodeLocation } from './identify-node.js';
 import { type StopResult, stopNode } from './stop-node.js';
 

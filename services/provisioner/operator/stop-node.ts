@@ -5,13 +5,13 @@ import { sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
+import type { Fences } from '../cycle/run/fences.js';
+import { classifyFailure, mayHaveHadEffect } from '../cycle/run/retry/retry-policy.js';
+import { Session } from '../cycle/run/session.js';
 import { keyMismatch } from '../model/binding.js';
+import { ControlError } from '../model/control-error.js';
 import type { StopAction } from '../model/event.js';
 import { type CallFailure, NodeCallError } from '../model/node-agent.js';
-import type { Fences } from '../run/fences.js';
-import { classifyFailure, mayHaveHadEffect } from '../run/retry/retry-policy.js';
-import { Session } from '../run/session.js';
-import { ControlError } from './control-error.js';
 import {
   type IdentifiedNode,
   type IdentifyOptions,

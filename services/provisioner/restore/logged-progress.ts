@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { Progress } from '../store/transfer.js';
+import type { Progress } from '../state/store/transfer.js';
 
 const intervalMs = 10_000;
 

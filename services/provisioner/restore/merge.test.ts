@@ -2,10 +2,10 @@ import { Readable } from 'node:stream';
 import { expect, expectTypeOf, test } from 'vitest';
 import { nodeRecord } from '../../../test/support/node-records.js';
 import { type Approvals, sshAuthorityOf } from '../model/ca-approvals.js';
-import { newRow, toEntry } from '../store/keyed-rows.js';
-import type { KeyedStore, SiteKey, SpaceName } from '../store/keyed-store.js';
-import { MemoryKeyedStore } from '../store/local/memory-keyed-store.js';
-import { noProgress, type StoreBatch, type StoreReader } from '../store/transfer.js';
+import { newRow, toEntry } from '../state/store/keyed-rows.js';
+import type { KeyedStore, SiteKey, SpaceName } from '../state/store/keyed-store.js';
+import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.js';
+import { noProgress, type StoreBatch, type StoreReader } from '../state/store/transfer.js';
 import { mergeForRestore, mergeStores } from './merge.js';
 
 /** Values by `space/key`. */

@@ -2,9 +2,9 @@
 // names and the entries of the merged spaces in memory.
 
 import { tryParseJson } from '../../../shared/json.js';
-import { type KeyedRow, newRow } from '../store/keyed-rows.js';
-import { siteSpace } from '../store/keyed-store.js';
-import type { Progress, StoreBatch, StoreReader } from '../store/transfer.js';
+import { type KeyedRow, newRow } from '../state/store/keyed-rows.js';
+import { siteSpace } from '../state/store/keyed-store.js';
+import type { Progress, StoreBatch, StoreReader } from '../state/store/transfer.js';
 import type { NameChange, Restore } from './rules.js';
 import { ruleOf, siteRules } from './spaces.js';
 

@@ -11,18 +11,18 @@ import { messageOf } from '../../../shared/errors.js';
 import { withStagedFile } from '../../../shared/files/replace-file.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import { newRow } from '../store/keyed-rows.js';
-import { type SiteKey, siteSpace } from '../store/keyed-store.js';
-import { prepareDataDir } from '../store/local/data-dir.js';
-import type { OpenOptions } from '../store/local/open.js';
-import { withJournals } from '../store/local/scan-journals.js';
-import { Database, DatabaseError, type Queryable } from '../store/postgres/database.js';
-import { copyInto, inBulkTransaction, lockSchema } from '../store/postgres/import.js';
-import { checkServer, migrate, toStartError } from '../store/postgres/open-database.js';
-import { hasKeyedData } from '../store/postgres/postgres-keyed.js';
-import { readEntries } from '../store/snapshot/export.js';
-import { entriesSchema, writeSnapshot } from '../store/snapshot/format.js';
-import { SnapshotFile } from '../store/snapshot/read.js';
+import { newRow } from '../state/store/keyed-rows.js';
+import { type SiteKey, siteSpace } from '../state/store/keyed-store.js';
+import { prepareDataDir } from '../state/store/local/data-dir.js';
+import type { OpenOptions } from '../state/store/local/open.js';
+import { withJournals } from '../state/store/local/scan-journals.js';
+import { Database, DatabaseError, type Queryable } from '../state/store/postgres/database.js';
+import { copyInto, inBulkTransaction, lockSchema } from '../state/store/postgres/import.js';
+import { checkServer, migrate, toStartError } from '../state/store/postgres/open-database.js';
+import { hasKeyedData } from '../state/store/postgres/postgres-keyed.js';
+import { readEntries } from '../state/store/snapshot/export.js';
+import { entriesSchema, writeSnapshot } from '../state/store/snapshot/format.js';
+import { SnapshotFile } from '../state/store/snapshot/read.js';
 import {
   type BuildOptions,
   buildStores,
@@ -30,8 +30,8 @@ import {
   restoreIdIn,
   restoreMarker,
   withOldStores,
-} from '../store/snapshot/replace-data-dir.js';
-import { type ImportSource, noProgress, type Progress, type StoreReader } from '../store/transfer.js';
+} from '../state/store/snapshot/replace-data-dir.js';
+import { type ImportSource, noProgress, type Progress, type StoreReader } from '../state/store/transfer.js';
 import { mergeForRestore, mergeStores } from './merge.js';
 
 /** The files in the folder of a pending restore. */

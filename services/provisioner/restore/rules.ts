@@ -2,7 +2,7 @@
 
 import type { z } from 'zod';
 import { tryParseJson } from '../../../shared/json.js';
-import type { SiteKey } from '../store/keyed-store.js';
+import type { SiteKey } from '../state/store/keyed-store.js';
 
 /** A change to a name's binding. */
 export interface NameChange {

@@ -3,14 +3,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import { changeSchema } from '../changes/change.js';
-import { scopePageSchema } from '../changes/change-store.js';
-import { failedContentSchema } from '../changes/content-results.js';
-import { chunkSchema, historySchema } from '../changes/revisions/revision-store.js';
-import { absencePageSchema, headSchema } from '../changes/rollouts/head-format.js';
-import { claimSchema, entriesSchema } from '../changes/rollouts/rollout.js';
-import { selectionPageSchema } from '../changes/rollouts/rollout-store.js';
-import { storedSecretSchema } from '../configuration/profiles/secrets/secret-store.js';
+import { storedSecretSchema } from '../content/profiles/secrets/secret-store.js';
 import { bindingSchema, tombstoneSchema } from '../identity/bindings/bindings.js';
 import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';
 import { tokenTimesSchema } from '../identity/bindings/token-uses.js';
@@ -22,9 +15,16 @@ import { noLogId } from '../model/restored.js';
 import { announcedSchema } from '../monitoring/problems/announcer.js';
 import { lastBackupSchema } from '../monitoring/problems/backup-probe.js';
 import { revocationSchema } from '../operator/revocations.js';
-import type { KeyedRow } from '../store/keyed-rows.js';
-import { type SiteKey, type SpaceName, siteSpace } from '../store/keyed-store.js';
+import type { KeyedRow } from '../state/store/keyed-rows.js';
+import { type SiteKey, type SpaceName, siteSpace } from '../state/store/keyed-store.js';
+import { changeSchema } from '../updates/changes/change.js';
+import { scopePageSchema } from '../updates/changes/change-store.js';
+import { failedContentSchema } from '../updates/changes/content-results.js';
 import { deliveryEntrySchema } from '../updates/deliveries/delivery-entry.js';
+import { chunkSchema, historySchema } from '../updates/revisions/revision-store.js';
+import { absencePageSchema, headSchema } from '../updates/rollouts/head-format.js';
+import { claimSchema, entriesSchema } from '../updates/rollouts/rollout.js';
+import { selectionPageSchema } from '../updates/rollouts/rollout-store.js';
 import { followsName, fromBackup, merged, reset, type SpaceRule } from './rules.js';
 
 const spaceRules: Readonly<Record<Exclude<SpaceName, typeof siteSpace>, SpaceRule>> = {

@@ -5,7 +5,7 @@ import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
 import { loadProvisionerConfig } from '../config.js';
-import { describeUrl } from '../store/postgres/url.js';
+import { describeUrl } from '../state/store/postgres/url.js';
 
 const url = 'postgres://slipway:hunter2@db.example.net/slipway';
 

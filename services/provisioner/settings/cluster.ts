@@ -9,9 +9,9 @@ import { readTextFile, TextFileError, type TextOptions } from '../../../shared/f
 import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
 import { defaultPorts } from '../../../shared/net/typed-address.js';
 import { Secret } from '../../../shared/trust/secret.js';
-import { readTlsFiles } from '../store/postgres/tls-files.js';
-import { describeUrl, parametersOf, urlProblem } from '../store/postgres/url.js';
-import { urlWarnings } from '../store/postgres/url-warnings.js';
+import { readTlsFiles } from '../state/store/postgres/tls-files.js';
+import { describeUrl, parametersOf, urlProblem } from '../state/store/postgres/url.js';
+import { urlWarnings } from '../state/store/postgres/url-warnings.js';
 
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/;
 const nameFormat = 'a name of 1 to 253 letters, digits, dots, hyphens and underscores';

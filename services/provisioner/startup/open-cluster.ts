@@ -18,10 +18,10 @@ import { registerClusterMetrics } from '../cluster/metrics.js';
 import { PeerSettings, secretFile } from '../cluster/peer-settings.js';
 import { WebhookOwners } from '../cluster/webhook-owners.js';
 import type { ProvisionerConfig } from '../config.js';
-import type { ProfileSource } from '../configuration/profiles/profile-source.js';
-import { hasSecretFile } from '../configuration/profiles/secrets/read.js';
-import type { SurveyPeers } from '../selection/coverage.js';
-import type { OwnershipStore } from '../store/ownership-store.js';
+import type { ProfileSource } from '../content/profiles/profile-source.js';
+import { hasSecretFile } from '../content/profiles/secrets/read.js';
+import type { SurveyPeers } from '../monitoring/selection/coverage.js';
+import type { OwnershipStore } from '../state/store/ownership-store.js';
 import { digestSettings } from './shared-settings.js';
 import type { Trust } from './trust.js';
 

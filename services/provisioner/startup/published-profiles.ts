@@ -3,19 +3,19 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Publishing } from '../api/revision-service.js';
-import { ChangeStore } from '../changes/change-store.js';
-import { Changes } from '../changes/changes.js';
-import type { ChangeContext } from '../changes/context.js';
-import { PublishedOrigin } from '../changes/revisions/published-origin.js';
-import { Publisher, type PublisherOptions } from '../changes/revisions/publisher.js';
-import { RevisionStore } from '../changes/revisions/revision-store.js';
-import { SecretCommands, type SecretCommandsOptions } from '../changes/secrets/secret-commands.js';
 import type { ProvisionerConfig } from '../config.js';
-import { ProfileSource } from '../configuration/profiles/profile-source.js';
-import { SecretStore } from '../configuration/profiles/secrets/secret-store.js';
-import { siteFeatures } from '../configuration/profiles/warnings.js';
-import type { OperatorPause } from '../fleet/pause.js';
-import type { KeyedStore } from '../store/keyed-store.js';
+import { ProfileSource } from '../content/profiles/profile-source.js';
+import { SecretStore } from '../content/profiles/secrets/secret-store.js';
+import { siteFeatures } from '../content/profiles/warnings.js';
+import type { OperatorPause } from '../cycle/queue/pause.js';
+import type { KeyedStore } from '../state/store/keyed-store.js';
+import { ChangeStore } from '../updates/changes/change-store.js';
+import { Changes } from '../updates/changes/changes.js';
+import type { ChangeContext } from '../updates/changes/context.js';
+import { PublishedOrigin } from '../updates/revisions/published-origin.js';
+import { Publisher, type PublisherOptions } from '../updates/revisions/publisher.js';
+import { RevisionStore } from '../updates/revisions/revision-store.js';
+import { SecretCommands, type SecretCommandsOptions } from '../updates/secrets/secret-commands.js';
 
 export interface PublishedSite {
   readonly keyedStore: KeyedStore;

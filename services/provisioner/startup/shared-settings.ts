@@ -9,7 +9,7 @@ import { flattenConditions } from '../model/claim-conditions.js';
 import type { JoinRuleSettings } from '../model/join.js';
 import { readHeaders } from '../monitoring/webhooks/headers.js';
 import { readKeys } from '../monitoring/webhooks/signing.js';
-import { type CaSources, caSettings } from '../updates/loaded-cas.js';
+import { type CaSources, caSettings } from '../updates/site-ca/loaded-cas.js';
 import type { Trust } from './trust.js';
 
 /** Capacities, timeouts and paths are left out, because they may depend on the machine. */

@@ -18,17 +18,17 @@ import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { VerificationKey } from '../../../shared/trust/verification-key.js';
 import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
 import type { ProvisionerConfig } from '../config.js';
-import { createCertificateGuard, serviceHostsOf } from '../credentials/certificates/certificate-guard.js';
-import { type Certificates, openCertificates } from '../credentials/certificates/open.js';
-import { defaultDenyPatterns, parseDenyList } from '../credentials/csr/deny-list.js';
-import { isSameKeyText, SigningFiles } from '../credentials/tokens/signing.js';
-import { TokenFile } from '../credentials/tokens/token-file.js';
+import { createCertificateGuard, serviceHostsOf } from '../content/certificates/certificate-guard.js';
+import { type Certificates, openCertificates } from '../content/certificates/open.js';
+import { defaultDenyPatterns, parseDenyList } from '../content/csr/deny-list.js';
+import { isSameKeyText, SigningFiles } from '../content/tokens/signing.js';
+import { TokenFile } from '../content/tokens/token-file.js';
+import type { Enrolment } from '../cycle/run/run-context.js';
 import { TpmList } from '../identity/attestation/tpm-list.js';
 import { JoinRules } from '../identity/join/join-rules.js';
 import type { CredentialName } from '../monitoring/metrics/metrics.js';
 import type { StaleFile } from '../monitoring/status/credentials.js';
 import { checkSecretFiles } from '../monitoring/webhooks/secret-files.js';
-import type { Enrolment } from '../run/run-context.js';
 
 export interface Trust {
   /** Undefined if tls.mode is insecure. */

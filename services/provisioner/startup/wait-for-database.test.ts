@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { systemClock } from '../../../shared/async/clock.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { DatabaseError } from '../store/postgres/database.js';
+import { DatabaseError } from '../state/store/postgres/database.js';
 import { waitForDatabase } from './wait-for-database.js';
 
 function openAfter(code: string | undefined, message: string): Promise<string> {

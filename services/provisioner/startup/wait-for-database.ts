@@ -5,10 +5,10 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import { Metrics } from '../../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../../shared/telemetry/monitor.js';
 import type { ProvisionerConfig } from '../config.js';
-import { OutageTracker } from '../history/events/log/outage.js';
 import { registerDatabaseMetrics } from '../monitoring/metrics/database.js';
-import { DatabaseUnavailableError } from '../store/database-health.js';
-import { DatabaseError } from '../store/postgres/database.js';
+import { OutageTracker } from '../state/events/log/outage.js';
+import { DatabaseUnavailableError } from '../state/store/database-health.js';
+import { DatabaseError } from '../state/store/postgres/database.js';
 
 const retryMs = 1_000;
 

@@ -5,11 +5,11 @@ import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { NodeRecords, RecordedEventSource } from '../history/records/node-records.js';
+import type { Sightings } from '../cycle/sightings/sightings.js';
 import type { SightedNode } from '../model/node-event.js';
 import { installedRun, isOpen } from '../model/node-record.js';
 import type { RenewalSite } from '../model/renewal-cause.js';
-import type { Sightings } from '../transport/sightings/sightings.js';
+import type { NodeRecords, RecordedEventSource } from '../state/records/node-records.js';
 import { nextRenewal } from './renewals/next-renewal.js';
 
 export interface AcknowledgerOptions {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RunResult } from '../run/run.js';
+import type { RunResult } from '../cycle/run/run.js';
 import { attemptOf } from './attempt.js';
 
 test.each([

@@ -1,10 +1,10 @@
 // Turns the end of one attempt at an update or a renewal into its result, and attributes a failure to the node or the site.
 
 import { deferrals } from '../../../shared/model/causes.js';
+import type { LastAttemptError, RunProgress } from '../cycle/run/progress.js';
+import type { RunResult, UpdateTask } from '../cycle/run/run.js';
 import type { EventOf } from '../model/event.js';
 import type { Outcome } from '../model/outcome.js';
-import type { LastAttemptError, RunProgress } from '../run/progress.js';
-import type { RunResult, UpdateTask } from '../run/run.js';
 
 export type Finish = Pick<EventOf<'UPDATE_FINISHED'>, 'state'> &
   Partial<Pick<EventOf<'UPDATE_FINISHED'>, 'reason' | 'message' | 'profile' | 'revision'>>;

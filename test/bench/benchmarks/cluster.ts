@@ -3,7 +3,7 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { until } from '../../../cli/demo/launch/until.js';
-import { schemaOf } from '../../../services/provisioner/store/postgres/database.js';
+import { schemaOf } from '../../../services/provisioner/state/store/postgres/database.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { ClusterMember, untilBalanced } from '../../support/e2e/cluster.js';
 import { PostgresServer } from '../../support/postgres/server.js';

@@ -2,10 +2,10 @@
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
-import { applyEvent, type RecordedEvent } from '../../../services/provisioner/history/records/apply-event.js';
 import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import { openRecordJournal } from '../../../services/provisioner/store/local/record-journal.js';
+import { applyEvent, type RecordedEvent } from '../../../services/provisioner/state/records/apply-event.js';
+import { openRecordJournal } from '../../../services/provisioner/state/store/local/record-journal.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { nodeRecord } from '../../support/node-records.js';
 import { sampleEvents } from '../../support/provisioning-events.js';

@@ -3,7 +3,7 @@
 
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
-import { createHelper } from '../../../services/provisioner/configuration/helper/site-helper.js';
+import { createHelper } from '../../../services/provisioner/content/helper/site-helper.js';
 import { systemClock } from '../../../shared/async/clock.js';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';

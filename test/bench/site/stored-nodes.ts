@@ -3,10 +3,10 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { stringify } from 'yaml';
 import { sitePaths } from '../../../cli/site/file-table.js';
-import { ProfileFiles } from '../../../services/provisioner/configuration/profiles/files.js';
-import { loadProfiles } from '../../../services/provisioner/configuration/profiles/load.js';
-import { evaluateProfiles } from '../../../services/provisioner/configuration/profiles/profile-set.js';
-import { JournalFile } from '../../../services/provisioner/store/local/journal-file.js';
+import { ProfileFiles } from '../../../services/provisioner/content/profiles/files.js';
+import { loadProfiles } from '../../../services/provisioner/content/profiles/load.js';
+import { evaluateProfiles } from '../../../services/provisioner/content/profiles/profile-set.js';
+import { JournalFile } from '../../../services/provisioner/state/store/local/journal-file.js';
 import { digestsOf } from '../../../services/provisioner/updates/deliveries/digests.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Site } from './site.js';

@@ -9,7 +9,7 @@ import { freePorts } from '../../../cli/demo/launch/ports.js';
 import { scrape } from '../../../cli/demo/launch/scrape.js';
 import { launch, type ServiceProcess } from '../../../cli/demo/launch/service-process.js';
 import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { schemaOf } from '../../../services/provisioner/store/postgres/database.js';
+import { schemaOf } from '../../../services/provisioner/state/store/postgres/database.js';
 import { ClusterMember } from '../../support/e2e/cluster.js';
 import { agentFlags, webProfile } from '../../support/e2e/init-stack.js';
 import { prepareStack } from '../../support/e2e/workspace.js';

@@ -9,7 +9,7 @@ import {
   parseSshAuthority,
   sshFingerprintOf,
   sshPublicKeyOf,
-} from '../../../services/provisioner/credentials/certificates/ssh-authority.js';
+} from '../../../services/provisioner/content/certificates/ssh-authority.js';
 import { authorityDigest } from '../../../shared/tls/certificate-chain.js';
 import { parseSshCertificate } from '../../../shared/trust/ssh.js';
 import { slipway } from '../../support/fakes/fake-terminal.js';

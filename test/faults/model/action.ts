@@ -1,7 +1,7 @@
 // The actions of the property test, and the fast-check generators for them.
 
 import fc from 'fast-check';
-import type { RunFeatures } from '../../../services/provisioner/run/run-context.js';
+import type { RunFeatures } from '../../../services/provisioner/cycle/run/run-context.js';
 import type { FaultPoint } from '../simulation/faults.js';
 
 /** How the helper responds for a node. */

@@ -1,7 +1,7 @@
 // Rebuilds the host states of one provisioner instance from its events, and compares them with its fleet status.
 
-import { type HostState, hostStates } from '../../../services/provisioner/fleet/admission.js';
-import type { FleetStatus } from '../../../services/provisioner/fleet/fleet.js';
+import { type HostState, hostStates } from '../../../services/provisioner/cycle/queue/admission.js';
+import type { FleetStatus } from '../../../services/provisioner/cycle/queue/scheduler.js';
 import type { NextState, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { OutcomeKind } from '../../../services/provisioner/model/outcome.js';
 

@@ -1,9 +1,9 @@
 // Counts a node's reports with the default intervals, and checks that backoff and acknowledgements lose no confirmation.
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { PendingUpdates } from '../../../services/provisioner/changes/rollouts/pending-updates.js';
 import { installedRun } from '../../../services/provisioner/model/node-record.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
+import { PendingUpdates } from '../../../services/provisioner/updates/rollouts/pending-updates.js';
 import type { Report } from '../../../shared/agent/reports/report.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';

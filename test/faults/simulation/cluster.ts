@@ -1,7 +1,7 @@
 // The settings and the shared leases of a simulated cluster.
 
 import type { MemberConfig } from '../../../services/provisioner/settings/cluster.js';
-import { LocalOwnershipStore } from '../../../services/provisioner/store/local/ownership.js';
+import { LocalOwnershipStore } from '../../../services/provisioner/state/store/local/ownership.js';
 import { Secret } from '../../../shared/trust/secret.js';
 
 export const memberNames = ['a', 'b'] as const;

@@ -3,7 +3,7 @@
 import { status } from '@grpc/grpc-js';
 import { domainPosition, encodeEvent, encodeSynced } from '../../../services/discovery/api/convert.js';
 import type { WatchItem } from '../../../services/discovery/watch/watch.js';
-import type { ConnectDiscovery } from '../../../services/provisioner/transport/sightings/watch.js';
+import type { ConnectDiscovery } from '../../../services/provisioner/cycle/sightings/watch.js';
 import { WatchNodesResponse } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import type { Identity } from '../../../shared/model/identity.js';

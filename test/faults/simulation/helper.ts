@@ -1,9 +1,9 @@
 // The simulated helper process: parses the real input, prints the test's reply and applies injected faults.
 
-import { Bytes } from '../../../services/provisioner/configuration/helper/spawner/bytes.js';
-import type { ProgramRunner } from '../../../services/provisioner/configuration/helper/spawner/client.js';
-import type { ProgramResult } from '../../../services/provisioner/configuration/helper/spawner/connection.js';
-import type { ProgramEnd } from '../../../services/provisioner/configuration/helper/spawner/protocol.js';
+import { Bytes } from '../../../services/provisioner/content/helper/spawner/bytes.js';
+import type { ProgramRunner } from '../../../services/provisioner/content/helper/spawner/client.js';
+import type { ProgramResult } from '../../../services/provisioner/content/helper/spawner/connection.js';
+import type { ProgramEnd } from '../../../services/provisioner/content/helper/spawner/protocol.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Faults } from './faults.js';
 import type { ProcessInstance, RealWork } from './process-instance.js';

@@ -1,14 +1,14 @@
 // Simulates the signer of TLS certificates.
 
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
-import { CertificateIssuer } from '../../../services/provisioner/credentials/certificates/issuer.js';
+import { CertificateIssuer } from '../../../services/provisioner/content/certificates/issuer.js';
 import {
   type LocalAuthority,
   LocalSigner,
   parseAuthority,
-} from '../../../services/provisioner/credentials/certificates/local-signer.js';
-import { type Signer, SignerError } from '../../../services/provisioner/credentials/certificates/signer.js';
-import { parseDenyList } from '../../../services/provisioner/credentials/csr/deny-list.js';
+} from '../../../services/provisioner/content/certificates/local-signer.js';
+import { type Signer, SignerError } from '../../../services/provisioner/content/certificates/signer.js';
+import { parseDenyList } from '../../../services/provisioner/content/csr/deny-list.js';
 import { sleep } from '../../../shared/async/clock.js';
 import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
 import type { SimulatedSigningOptions } from './signing.js';

@@ -1,9 +1,9 @@
 // One provisioner process's view of the keyed store, with injected faults at each write.
 
-import type { KeyedContents } from '../../../services/provisioner/store/keyed-rows.js';
-import type { KeyedStore } from '../../../services/provisioner/store/keyed-store.js';
-import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
-import { StoreError } from '../../../services/provisioner/store/log-store.js';
+import type { KeyedContents } from '../../../services/provisioner/state/store/keyed-rows.js';
+import type { KeyedStore } from '../../../services/provisioner/state/store/keyed-store.js';
+import { MemoryKeyedStore } from '../../../services/provisioner/state/store/local/memory-keyed-store.js';
+import { StoreError } from '../../../services/provisioner/state/store/log-store.js';
 import type { Faults } from './faults.js';
 import type { ProcessInstance } from './process-instance.js';
 

@@ -2,6 +2,8 @@
 // and errors.
 
 import { status } from '@grpc/grpc-js';
+import { ReplyError, toCallFailure } from '../../../services/provisioner/cycle/node-client/convert.js';
+import type { NodeRpc } from '../../../services/provisioner/cycle/node-client/node-client.js';
 import {
   type Caller,
   type CallFailure,
@@ -11,8 +13,6 @@ import {
   type NodeAddress,
   NodeCallError,
 } from '../../../services/provisioner/model/node-agent.js';
-import { ReplyError, toCallFailure } from '../../../services/provisioner/transport/node-client/convert.js';
-import type { NodeRpc } from '../../../services/provisioner/transport/node-client/node-client.js';
 import { toRpcError } from '../../../shared/agent/api/refusals.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';

@@ -1,6 +1,5 @@
 // Connects the provisioner's NodeAgent interface to an in-process agent, using the real message conversions.
 
-import type { Caller, CallLimits, NodeAgent } from '../../../services/provisioner/model/node-agent.js';
 import {
   toCertificateKeys,
   toConfigureRequest,
@@ -11,8 +10,9 @@ import {
   toNodeKey,
   toNodeToken,
   toRunStatus,
-} from '../../../services/provisioner/transport/node-client/convert.js';
-import type { NodeRpc } from '../../../services/provisioner/transport/node-client/node-client.js';
+} from '../../../services/provisioner/cycle/node-client/convert.js';
+import type { NodeRpc } from '../../../services/provisioner/cycle/node-client/node-client.js';
+import type { Caller, CallLimits, NodeAgent } from '../../../services/provisioner/model/node-agent.js';
 import {
   fromAgentInfo,
   fromInventory,

@@ -5,7 +5,7 @@ import { parseQuery, peerSurveyor } from '../../../services/provisioner/api/clus
 import type { Membership } from '../../../services/provisioner/cluster/membership.js';
 import { PeerSettings } from '../../../services/provisioner/cluster/peer-settings.js';
 import type { Member } from '../../../services/provisioner/model/member.js';
-import type { SurveyPeers } from '../../../services/provisioner/selection/coverage.js';
+import type { SurveyPeers } from '../../../services/provisioner/monitoring/selection/coverage.js';
 import { type Clock, raceAbort } from '../../../shared/async/clock.js';
 import { RevisionFiles } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';

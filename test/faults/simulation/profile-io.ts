@@ -1,8 +1,8 @@
 // Runs the compression of revisions and the reads of secrets in a repeatable order, while simulated time stands still.
 
 import { onTestFinished, vi } from 'vitest';
-import * as archive from '../../../services/provisioner/changes/revisions/archive.js';
-import { WatchedSecret } from '../../../services/provisioner/configuration/profiles/secrets/watched-secret.js';
+import { WatchedSecret } from '../../../services/provisioner/content/profiles/secrets/watched-secret.js';
+import * as archive from '../../../services/provisioner/updates/revisions/archive.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { readIfExists } from './directory-disk.js';
 

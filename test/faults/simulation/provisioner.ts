@@ -2,15 +2,11 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Publishing } from '../../../services/provisioner/api/revision-service.js';
-import type { ChangeContext } from '../../../services/provisioner/changes/context.js';
 import { Membership } from '../../../services/provisioner/cluster/membership.js';
 import { type ProvisionerConfig, provisionerSchema } from '../../../services/provisioner/config.js';
-import type { ProfileSource } from '../../../services/provisioner/configuration/profiles/profile-source.js';
-import {
-  defaultDenyPatterns,
-  parseDenyList,
-} from '../../../services/provisioner/credentials/csr/deny-list.js';
-import type { OperatorPause } from '../../../services/provisioner/fleet/pause.js';
+import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/content/csr/deny-list.js';
+import type { ProfileSource } from '../../../services/provisioner/content/profiles/profile-source.js';
+import type { OperatorPause } from '../../../services/provisioner/cycle/queue/pause.js';
 import type { EventSink } from '../../../services/provisioner/model/event.js';
 import type { NodeAgent } from '../../../services/provisioner/model/node-agent.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
@@ -20,12 +16,13 @@ import {
   type PublishedProfiles,
 } from '../../../services/provisioner/startup/published-profiles.js';
 import type { Trust } from '../../../services/provisioner/startup/trust.js';
-import type { DatabaseHealth } from '../../../services/provisioner/store/database-health.js';
-import type { KeyedStore } from '../../../services/provisioner/store/keyed-store.js';
-import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
-import type { NodeRecordStore } from '../../../services/provisioner/store/node-record-store.js';
-import type { OwnershipStore } from '../../../services/provisioner/store/ownership-store.js';
-import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
+import type { DatabaseHealth } from '../../../services/provisioner/state/store/database-health.js';
+import type { KeyedStore } from '../../../services/provisioner/state/store/keyed-store.js';
+import { MemoryRecordStore } from '../../../services/provisioner/state/store/local/memory-record-store.js';
+import type { NodeRecordStore } from '../../../services/provisioner/state/store/node-record-store.js';
+import type { OwnershipStore } from '../../../services/provisioner/state/store/ownership-store.js';
+import type { PauseStore } from '../../../services/provisioner/state/store/pause-store.js';
+import type { ChangeContext } from '../../../services/provisioner/updates/changes/context.js';
 import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';

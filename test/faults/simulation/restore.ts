@@ -8,12 +8,12 @@ import { loadPendingRestore, pendingFiles } from '../../../services/provisioner/
 import {
   createKeyedJournal,
   openKeyedJournal,
-} from '../../../services/provisioner/store/local/keyed-journal.js';
+} from '../../../services/provisioner/state/store/local/keyed-journal.js';
 import {
   createRecordJournal,
   openRecordJournal,
-} from '../../../services/provisioner/store/local/record-journal.js';
-import { exportEmbedded } from '../../../services/provisioner/store/snapshot/export.js';
+} from '../../../services/provisioner/state/store/local/record-journal.js';
+import { exportEmbedded } from '../../../services/provisioner/state/store/snapshot/export.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { memoryDirectory } from './directory-disk.js';
 import { CopyableKeyedStore } from './keyed-store.js';

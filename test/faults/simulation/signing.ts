@@ -1,6 +1,6 @@
 // Simulates the files that sign server tokens.
 
-import type { SigningSource } from '../../../services/provisioner/credentials/tokens/signing.js';
+import type { SigningSource } from '../../../services/provisioner/content/tokens/signing.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { ServerTokenIssuer } from '../../../shared/trust/server-token.js';
 import type { Faults } from './faults.js';

@@ -2,7 +2,7 @@
 // injection.
 
 import type { ProvisionerConfig } from '../../../services/provisioner/config.js';
-import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
+import type { PauseStore } from '../../../services/provisioner/state/store/pause-store.js';
 import type { Report } from '../../../shared/agent/reports/report.js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { parseIdentity } from '../../../shared/model/identity.js';

@@ -3,13 +3,13 @@
 import { randomUUID } from 'node:crypto';
 import { eventEncoder } from '../../../services/provisioner/api/convert-event.js';
 import { recordedEvents } from '../../../services/provisioner/api/recorded-events.js';
-import { headerOf } from '../../../services/provisioner/history/events/log/header.js';
 import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { LogEvent } from '../../../services/provisioner/model/log-reader.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
-import type { LogStore } from '../../../services/provisioner/store/log-store.js';
-import type { LoadedRecords } from '../../../services/provisioner/store/node-record-store.js';
+import { headerOf } from '../../../services/provisioner/state/events/log/header.js';
+import { MemoryRecordStore } from '../../../services/provisioner/state/store/local/memory-record-store.js';
+import type { LogStore } from '../../../services/provisioner/state/store/log-store.js';
+import type { LoadedRecords } from '../../../services/provisioner/state/store/node-record-store.js';
 
 export class SimulatedStorage {
   readonly records = new MemoryRecordStore();

@@ -1,7 +1,7 @@
 // Checks that the status of a host always explains what it is waiting for.
 
-import { diagnose } from '../../../services/provisioner/diagnosis/diagnose.js';
 import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
+import { diagnose } from '../../../services/provisioner/monitoring/diagnosis/diagnose.js';
 import type { HostDetails } from '../../../services/provisioner/monitoring/status/host-queries.js';
 import { quietSite } from '../../support/diagnosis.js';
 

@@ -1,6 +1,7 @@
 // An in-memory node agent for tests of the provisioning steps. It records calls and supports fault injection.
 
 import { randomBytes } from 'node:crypto';
+import { configurationDigestOf } from '../../../services/provisioner/cycle/node-client/convert.js';
 import type { Configuration } from '../../../services/provisioner/model/configuration.js';
 import type { Inventory } from '../../../services/provisioner/model/inventory.js';
 import {
@@ -18,7 +19,6 @@ import {
   type RunStage,
   type RunStatus,
 } from '../../../services/provisioner/model/node-agent.js';
-import { configurationDigestOf } from '../../../services/provisioner/transport/node-client/convert.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import {
   type BootId,

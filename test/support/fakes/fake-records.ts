@@ -1,13 +1,13 @@
 // Node records that the real reducer keeps in memory, without a store or timers.
 
-import { applyEvent, isRecorded } from '../../../services/provisioner/history/records/apply-event.js';
+import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
+import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
+import { applyEvent, isRecorded } from '../../../services/provisioner/state/records/apply-event.js';
 import {
   type Change,
   newRecord,
   withChange,
-} from '../../../services/provisioner/history/records/record-change.js';
-import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
-import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
+} from '../../../services/provisioner/state/records/record-change.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
 

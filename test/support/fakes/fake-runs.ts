@@ -1,15 +1,15 @@
 // Fake provisioning runs. The test decides when each run ends and with which outcome.
 
-import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.js';
-import type { Interruption, Outcome } from '../../../services/provisioner/model/outcome.js';
-import type { RunProgress } from '../../../services/provisioner/run/progress.js';
+import type { RunProgress } from '../../../services/provisioner/cycle/run/progress.js';
 import type {
   Fetched,
   RunInProgress,
   RunResult,
   RunTask,
   StartRun,
-} from '../../../services/provisioner/run/run.js';
+} from '../../../services/provisioner/cycle/run/run.js';
+import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.js';
+import type { Interruption, Outcome } from '../../../services/provisioner/model/outcome.js';
 import { type BootId, newRunId, type RunId } from '../../../shared/model/identity.js';
 
 export class FakeRun implements RunInProgress {

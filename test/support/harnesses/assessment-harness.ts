@@ -1,16 +1,16 @@
 // Runs the real assessor, planner and profiles on nodes whose records and deliveries are in memory.
 
 import { onTestFinished, vi } from 'vitest';
-import { loadBundle } from '../../../services/provisioner/configuration/profiles/bundle.js';
-import { ProfileHelper } from '../../../services/provisioner/configuration/profiles/profile-helper.js';
-import type { ProfileSet } from '../../../services/provisioner/configuration/profiles/profile-set.js';
-import { SiteWatch } from '../../../services/provisioner/diagnosis/site-watch.js';
-import { NodeRecords } from '../../../services/provisioner/history/records/node-records.js';
+import { loadBundle } from '../../../services/provisioner/content/profiles/bundle.js';
+import { ProfileHelper } from '../../../services/provisioner/content/profiles/profile-helper.js';
+import type { ProfileSet } from '../../../services/provisioner/content/profiles/profile-set.js';
 import type { Binding } from '../../../services/provisioner/model/binding.js';
 import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import { HealthCache } from '../../../services/provisioner/selection/health-cache.js';
-import { NodeSelector } from '../../../services/provisioner/selection/selector.js';
+import { SiteWatch } from '../../../services/provisioner/monitoring/diagnosis/site-watch.js';
+import { HealthCache } from '../../../services/provisioner/monitoring/selection/health-cache.js';
+import { NodeSelector } from '../../../services/provisioner/monitoring/selection/selector.js';
+import { NodeRecords } from '../../../services/provisioner/state/records/node-records.js';
 import { Assessor } from '../../../services/provisioner/updates/installations/assessor.js';
 import { BasisSource } from '../../../services/provisioner/updates/plan/basis.js';
 import {

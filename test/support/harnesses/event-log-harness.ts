@@ -4,14 +4,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import {
-  EventLog,
-  type EventLogOptions,
-} from '../../../services/provisioner/history/events/log/event-log.js';
 import type { LogItem } from '../../../services/provisioner/model/log-reader.js';
-import { checkLog } from '../../../services/provisioner/store/local/inspection/check-log.js';
-import { openStore } from '../../../services/provisioner/store/local/open.js';
-import { type Change, type LogStore, StoreError } from '../../../services/provisioner/store/log-store.js';
+import { EventLog, type EventLogOptions } from '../../../services/provisioner/state/events/log/event-log.js';
+import { checkLog } from '../../../services/provisioner/state/store/local/inspection/check-log.js';
+import { openStore } from '../../../services/provisioner/state/store/local/open.js';
+import {
+  type Change,
+  type LogStore,
+  StoreError,
+} from '../../../services/provisioner/state/store/log-store.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { FakeClock } from '../fakes/fake-clock.js';
 import { event } from '../provisioning-events.js';

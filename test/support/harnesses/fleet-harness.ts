@@ -1,16 +1,16 @@
 // A test fixture that builds a Fleet and its intake with a fake clock, fake runs and scripted liveness probes.
 
-import { Breaker } from '../../../services/provisioner/fleet/breaker.js';
-import { Fleet, type FleetOptions } from '../../../services/provisioner/fleet/fleet.js';
-import { Intake, type IntakeOptions } from '../../../services/provisioner/fleet/intake/intake.js';
-import { Reports, type ReportsOptions } from '../../../services/provisioner/fleet/intake/reports.js';
-import { StalenessPolicy } from '../../../services/provisioner/fleet/staleness.js';
+import { Confirmations } from '../../../services/provisioner/cycle/confirmations.js';
+import { Intake, type IntakeOptions } from '../../../services/provisioner/cycle/intake/intake.js';
+import { Reports, type ReportsOptions } from '../../../services/provisioner/cycle/intake/reports.js';
+import { Breaker } from '../../../services/provisioner/cycle/queue/breaker.js';
+import { Fleet, type FleetOptions } from '../../../services/provisioner/cycle/queue/scheduler.js';
+import { StalenessPolicy } from '../../../services/provisioner/cycle/queue/staleness.js';
+import type { Fetched } from '../../../services/provisioner/cycle/run/run.js';
 import type { EventSink } from '../../../services/provisioner/model/event.js';
 import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.js';
 import type { SightedNode } from '../../../services/provisioner/model/node-event.js';
 import type { FailureReason, Outcome } from '../../../services/provisioner/model/outcome.js';
-import { Confirmations } from '../../../services/provisioner/run/confirmations.js';
-import type { Fetched } from '../../../services/provisioner/run/run.js';
 import { FakeClock, settle } from '../fakes/fake-clock.js';
 import { FakeRecords } from '../fakes/fake-records.js';
 import { FakeRuns } from '../fakes/fake-runs.js';

@@ -1,10 +1,10 @@
 // Cluster members that share an in-memory store and a fake clock. Their connections can fail or be delayed.
 
 import { randomUUID } from 'node:crypto';
-import { soleWork } from '../../../services/provisioner/cluster/fleet-work.js';
 import { Membership, type MemberWork } from '../../../services/provisioner/cluster/membership.js';
-import { LocalOwnershipStore } from '../../../services/provisioner/store/local/ownership.js';
-import type { OwnershipStore } from '../../../services/provisioner/store/ownership-store.js';
+import { soleWork } from '../../../services/provisioner/cluster/partition-work.js';
+import { LocalOwnershipStore } from '../../../services/provisioner/state/store/local/ownership.js';
+import type { OwnershipStore } from '../../../services/provisioner/state/store/ownership-store.js';
 import { sleep } from '../../../shared/async/clock.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
 import { FakeClock } from '../fakes/fake-clock.js';

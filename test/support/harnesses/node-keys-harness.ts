@@ -1,12 +1,12 @@
 // A test fixture that builds the provisioner's node key components on a keyed store in memory and a fake clock.
 
 import { credentials } from '@grpc/grpc-js';
+import { SiteRefusals } from '../../../services/provisioner/cycle/sightings/site-refusals.js';
 import { NodeKeys, type NodeKeysOptions } from '../../../services/provisioner/identity/bindings/node-keys.js';
 import type { Applicant } from '../../../services/provisioner/model/binding.js';
 import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
-import { SiteRefusals } from '../../../services/provisioner/transport/sightings/site-refusals.js';
+import { MemoryKeyedStore } from '../../../services/provisioner/state/store/local/memory-keyed-store.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { Metrics } from '../../../shared/telemetry/metrics.js';
 import type { NewProvisioningToken } from '../../../shared/trust/mint-provisioning-token.js';

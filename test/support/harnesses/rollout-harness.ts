@@ -1,13 +1,9 @@
 // Runs the rollout engine on simulated members and nodes, with a shared store and a fake clock.
 
 import type {
-  NodeRequest,
-  Refusal,
-  RolloutFleet,
-} from '../../../services/provisioner/changes/rollouts/context.js';
-import { type Rollout, untouchedPositions } from '../../../services/provisioner/changes/rollouts/rollout.js';
-import { RolloutStore } from '../../../services/provisioner/changes/rollouts/rollout-store.js';
-import { type RolloutRequest, Rollouts } from '../../../services/provisioner/changes/rollouts/rollouts.js';
+  NodePresence,
+  PresenceProbe,
+} from '../../../services/provisioner/cycle/node-client/presence.js';
 import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import { parseFingerprint } from '../../../services/provisioner/model/fingerprint.js';
 import type { Member } from '../../../services/provisioner/model/member.js';
@@ -17,8 +13,15 @@ import {
   type RecordedInstallation,
   type RecordedUpdate,
 } from '../../../services/provisioner/model/node-record.js';
-import { MemoryKeyedStore } from '../../../services/provisioner/store/local/memory-keyed-store.js';
-import type { NodePresence, PresenceProbe } from '../../../services/provisioner/transport/presence.js';
+import { MemoryKeyedStore } from '../../../services/provisioner/state/store/local/memory-keyed-store.js';
+import type {
+  NodeRequest,
+  Refusal,
+  RolloutFleet,
+} from '../../../services/provisioner/updates/rollouts/context.js';
+import { type Rollout, untouchedPositions } from '../../../services/provisioner/updates/rollouts/rollout.js';
+import { RolloutStore } from '../../../services/provisioner/updates/rollouts/rollout-store.js';
+import { type RolloutRequest, Rollouts } from '../../../services/provisioner/updates/rollouts/rollouts.js';
 import type { Obstacle } from '../../../shared/grpc/obstacle.js';
 import { newBootId, newRunId, type RunId } from '../../../shared/model/identity.js';
 import { FakeClock } from '../fakes/fake-clock.js';

@@ -2,13 +2,13 @@
 
 import { expect } from 'vitest';
 import { callInNodes } from '../../../services/discovery/api/tunnel-service.js';
-import { absentPositions } from '../../../services/provisioner/changes/rollouts/rollout.js';
-import { PresenceProbe } from '../../../services/provisioner/transport/presence.js';
+import { PresenceProbe } from '../../../services/provisioner/cycle/node-client/presence.js';
 import {
   answerOf,
   type CallInAnswer,
   type WantedNode,
-} from '../../../services/provisioner/transport/tunnels.js';
+} from '../../../services/provisioner/cycle/node-client/tunnels.js';
+import { absentPositions } from '../../../services/provisioner/updates/rollouts/rollout.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import { keyFingerprint } from '../../../shared/trust/node-key.js';
 import { seededRandom } from '../../fleets/personas/seeded-random.js';

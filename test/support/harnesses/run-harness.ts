@@ -1,23 +1,25 @@
 // A test fixture that runs the provisioning steps against a fake node, a fake helper and a fake clock.
 
 import { randomBytes } from 'node:crypto';
-import {
-  defaultDenyPatterns,
-  parseDenyList,
-} from '../../../services/provisioner/credentials/csr/deny-list.js';
-import { Breaker } from '../../../services/provisioner/fleet/breaker.js';
-import type { SightedNode } from '../../../services/provisioner/model/node-event.js';
-import { Confirmations } from '../../../services/provisioner/run/confirmations.js';
-import { Fences } from '../../../services/provisioner/run/fences.js';
-import type { RunInProgress, RunResult, RunTask, StartRun } from '../../../services/provisioner/run/run.js';
+import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/content/csr/deny-list.js';
+import { Confirmations } from '../../../services/provisioner/cycle/confirmations.js';
+import { Breaker } from '../../../services/provisioner/cycle/queue/breaker.js';
+import { Fences } from '../../../services/provisioner/cycle/run/fences.js';
+import type {
+  RunInProgress,
+  RunResult,
+  RunTask,
+  StartRun,
+} from '../../../services/provisioner/cycle/run/run.js';
 import type {
   Enrolment,
   ReplyObserver,
   RunFeatures,
   RunLogFields,
   UpgradeSettings,
-} from '../../../services/provisioner/run/run-context.js';
-import { createRunner } from '../../../services/provisioner/run/runner.js';
+} from '../../../services/provisioner/cycle/run/run-context.js';
+import { createRunner } from '../../../services/provisioner/cycle/run/runner.js';
+import type { SightedNode } from '../../../services/provisioner/model/node-event.js';
 import { newRunId } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock, settle } from '../fakes/fake-clock.js';

@@ -2,8 +2,8 @@
 
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
 import type { MemberConfig } from '../../../services/provisioner/settings/cluster.js';
-import type { Database } from '../../../services/provisioner/store/postgres/database.js';
-import { openDatabase } from '../../../services/provisioner/store/postgres/open-database.js';
+import type { Database } from '../../../services/provisioner/state/store/postgres/database.js';
+import { openDatabase } from '../../../services/provisioner/state/store/postgres/open-database.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { PostgresServer } from './server.js';
 

@@ -1,7 +1,7 @@
 // Checks deny-regex.json: names against deny list patterns.
 
 import { z } from 'zod';
-import { DenyListError, parseDenyList } from '../../../services/provisioner/credentials/csr/deny-list.js';
+import { DenyListError, parseDenyList } from '../../../services/provisioner/content/csr/deny-list.js';
 import { checker, same } from '../checker.js';
 
 const shape = z.object({

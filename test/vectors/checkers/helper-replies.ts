@@ -4,14 +4,14 @@ import { z } from 'zod';
 import {
   type HelperRun,
   interpretHelperResult,
-} from '../../../services/provisioner/configuration/helper/interpret-result.js';
-import { HelperError, type HelperReply } from '../../../services/provisioner/model/helper.js';
-import type { EncryptedKey } from '../../../services/provisioner/run/configuration.js';
+} from '../../../services/provisioner/content/helper/interpret-result.js';
+import type { EncryptedKey } from '../../../services/provisioner/cycle/run/configuration.js';
 import {
   type Credentials,
   type DecisionContext,
   decide,
-} from '../../../services/provisioner/run/decision.js';
+} from '../../../services/provisioner/cycle/run/decision.js';
+import { HelperError, type HelperReply } from '../../../services/provisioner/model/helper.js';
 import { encryptKey } from '../../../shared/trust/key-transfer.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { checker, same, type Verdict } from '../checker.js';

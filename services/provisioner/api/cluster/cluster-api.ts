@@ -4,7 +4,7 @@ import type { handleUnaryCall } from '@grpc/grpc-js';
 import { unary } from '../../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { OperatorPause } from '../../fleet/pause.js';
+import type { OperatorPause } from '../../cycle/queue/pause.js';
 import { type Route, rpcs } from '../rpcs.js';
 import { listClusterAuthorities } from './cluster-authorities.js';
 import { listClusterHosts } from './cluster-hosts.js';

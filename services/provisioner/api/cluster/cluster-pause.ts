@@ -3,7 +3,7 @@
 import type { PauseResponse } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { unary } from '../../../../shared/grpc/server/handler.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { OperatorPause } from '../../fleet/pause.js';
+import type { OperatorPause } from '../../cycle/queue/pause.js';
 import { toPauseStatus } from '../convert-pause.js';
 import type { LocalMethod } from './local-method.js';
 import { livePeers, memberTimeoutMs, type RoutedCall } from './routed-call.js';

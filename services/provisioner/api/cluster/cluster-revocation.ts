@@ -2,7 +2,7 @@
 // the database.
 
 import { messageOf } from '../../../../shared/errors.js';
-import type { RevocationReach } from '../../transport/sightings/sightings.js';
+import type { RevocationReach } from '../../cycle/sightings/sightings.js';
 import { isUnknownRpc } from './peers.js';
 import { memberTimeoutMs, type RoutedCall } from './routed-call.js';
 

@@ -7,7 +7,7 @@ import { RevisionFiles } from '../../../../shared/gen/slipway/provisioner/v1/rev
 import { RpcError } from '../../../../shared/grpc/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Membership } from '../../cluster/membership.js';
-import type { Bundle } from '../../configuration/profiles/bundle.js';
+import type { Bundle } from '../../content/profiles/bundle.js';
 import type { PlanPeers, Share, ShareRequest } from '../../updates/plan/shares.js';
 import type { Peers } from './peers.js';
 import { livePeers } from './routed-call.js';

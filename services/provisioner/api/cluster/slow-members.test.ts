@@ -4,7 +4,7 @@ import { RpcError } from '../../../../shared/grpc/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import type { Membership } from '../../cluster/membership.js';
-import type { Query } from '../../selection/own-nodes.js';
+import type { Query } from '../../monitoring/selection/own-nodes.js';
 import { ClusterPlanPeers } from './plan-peers.js';
 import { peerSurveyor } from './surveys.js';
 

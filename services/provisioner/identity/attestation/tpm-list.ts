@@ -9,8 +9,8 @@ import { decodeText } from '../../../../shared/files/text-file.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { pemCertificates } from '../../../../shared/tls/certificate-chain.js';
-import { parseDataTable } from '../../configuration/profiles/data-table.js';
-import { ProfileFiles } from '../../configuration/profiles/files.js';
+import { parseDataTable } from '../../content/profiles/data-table.js';
+import { ProfileFiles } from '../../content/profiles/files.js';
 import type { TpmPolicy } from '../../model/tpm.js';
 
 export interface AttestationSettings {

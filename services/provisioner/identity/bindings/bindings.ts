@@ -8,7 +8,7 @@ import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Binding, Retirement } from '../../model/binding.js';
 import { partitionCount, partitionOf } from '../../model/partition.js';
-import type { KeyedEntry, KeyedStore } from '../../store/keyed-store.js';
+import type { KeyedEntry, KeyedStore } from '../../state/store/keyed-store.js';
 
 export interface BindingsOptions {
   readonly store: KeyedStore;

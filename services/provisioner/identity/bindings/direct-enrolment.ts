@@ -2,11 +2,11 @@
 
 import type { RunId } from '../../../../shared/model/identity.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
+import type { TaskFailure } from '../../cycle/run/retry/node-tasks.js';
 import { type Applicant, proofOutdated } from '../../model/binding.js';
 import type { NodeAgent } from '../../model/node-agent.js';
 import { isProofDue, maxProofs } from '../../model/run-bindings.js';
 import { attestationTimeoutMs } from '../../model/tpm.js';
-import type { TaskFailure } from '../../run/retry/node-tasks.js';
 import type { Enroller } from './enroller.js';
 
 export interface DirectEnrolment {

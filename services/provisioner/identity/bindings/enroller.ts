@@ -9,6 +9,7 @@ import {
 import type { TokenNames } from '../../../../shared/trust/revoked-tokens.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
+import { checkToken, readApprovedToken, type TokenTrust } from '../../cycle/run/token-check.js';
 import {
   type Applicant,
   accessOf,
@@ -27,8 +28,7 @@ import type { EventSink } from '../../model/event.js';
 import type { CallLimits } from '../../model/node-agent.js';
 import type { RecordOf } from '../../model/node-record.js';
 import type { EnrolResult, ProofDue, Prover, RunBindings } from '../../model/run-bindings.js';
-import { checkToken, readApprovedToken, type TokenTrust } from '../../run/token-check.js';
-import type { KeyedStore } from '../../store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { bindingChanged } from './binding-event.js';
 import type { Bindings, NewBinding } from './bindings.js';
 import type { EnrolmentSwitch } from './enrolment-switch.js';

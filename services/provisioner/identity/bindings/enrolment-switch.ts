@@ -6,11 +6,11 @@ import { z } from 'zod';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import { emptyStoreAdvice, isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
 import { type EnrolmentClosure, isEmptyStore } from '../../model/binding.js';
 import type { NodeEvent } from '../../model/node-event.js';
 import { isRestoredSince, noLogId } from '../../model/restored.js';
-import type { KeyedStore } from '../../store/keyed-store.js';
-import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { maxPendingMachines } from './key-refusals.js';
 
 export interface EnrolmentSwitchOptions {

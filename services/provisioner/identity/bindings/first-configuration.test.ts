@@ -12,10 +12,10 @@ import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-k
 import { nodeRecord } from '../../../../test/support/node-records.js';
 import { memoryDeliveries } from '../../../../test/support/plans.js';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { SiteWatch } from '../../diagnosis/site-watch.js';
 import type { NodeRecord, RecordedRun } from '../../model/node-record.js';
+import { SiteWatch } from '../../monitoring/diagnosis/site-watch.js';
 import { Revocations } from '../../operator/revocations.js';
-import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
 import { Adoption } from './adoption.js';
 import { BindingCommands, type BindingCommandsOptions } from './commands.js';
 

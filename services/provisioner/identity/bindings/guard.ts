@@ -1,9 +1,9 @@
 // Checks the node key in every reply to Identify, so that no other call reaches a machine that may not use its name.
 
 import type { Clock } from '../../../../shared/async/clock.js';
+import type { CopyGuard } from '../../cycle/sightings/copy-guard.js';
 import { accessOf, type NamePolicy, needsJwt, needsProof } from '../../model/binding.js';
 import { type NodeAgent, NodeCallError, type NodeDescription } from '../../model/node-agent.js';
-import type { CopyGuard } from '../../transport/sightings/copy-guard.js';
 import type { Bindings } from './bindings.js';
 
 export interface GuardOptions extends NamePolicy {

@@ -6,10 +6,10 @@ import { parseHostPort } from '../../../../shared/net/addresses.js';
 import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
+import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
 import type { Machine } from '../../model/binding.js';
 import { joinReasons } from '../../model/join.js';
 import { tpmReasons } from '../../model/tpm.js';
-import type { SiteRefusals } from '../../transport/sightings/site-refusals.js';
 import type { Bindings } from './bindings.js';
 
 export interface KeyRefusalsOptions {

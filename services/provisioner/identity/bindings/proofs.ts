@@ -1,12 +1,12 @@
 // Requests and checks the proofs that a name can need beside a token: a JWT and a TPM.
 
 import type { Identity } from '../../../../shared/model/identity.js';
+import { required } from '../../cycle/run/run-context.js';
 import { type Applicant, type Binding, type NamePolicy, needsJwt, needsTpm } from '../../model/binding.js';
 import { joinReasons, type VerifiedJoin } from '../../model/join.js';
 import type { CallLimits } from '../../model/node-agent.js';
 import type { ProofDue, Prover } from '../../model/run-bindings.js';
 import { tpmReasons, type VerifiedTpm } from '../../model/tpm.js';
-import { required } from '../../run/run-context.js';
 import { attest } from '../attestation/attest.js';
 import type { TpmList } from '../attestation/tpm-list.js';
 import type { JoinRules } from '../join/join-rules.js';

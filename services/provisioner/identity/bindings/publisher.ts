@@ -7,10 +7,10 @@ import { messageOf } from '../../../../shared/errors.js';
 import { RpcError } from '../../../../shared/grpc/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { PublishedBinding } from '../../cycle/sightings/discovery-client.js';
+import type { BindingFeed } from '../../cycle/sightings/watch.js';
 import { rebindableForMs } from '../../model/binding.js';
 import { attestationTimeoutMs } from '../../model/tpm.js';
-import type { PublishedBinding } from '../../transport/sightings/discovery-client.js';
-import type { BindingFeed } from '../../transport/sightings/watch.js';
 import type { Bindings } from './bindings.js';
 import type { Reservations } from './reservations.js';
 

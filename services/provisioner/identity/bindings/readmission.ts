@@ -3,12 +3,12 @@
 
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { newRunId } from '../../../../shared/model/identity.js';
+import { NodeTasks, type TaskFailure } from '../../cycle/run/retry/node-tasks.js';
+import { Session } from '../../cycle/run/session.js';
+import { checkToken, type TokenTrust } from '../../cycle/run/token-check.js';
 import type { NodeAgent } from '../../model/node-agent.js';
 import type { NodeEvent, SightedNode } from '../../model/node-event.js';
-import { NodeTasks, type TaskFailure } from '../../run/retry/node-tasks.js';
-import { Session } from '../../run/session.js';
-import { checkToken, type TokenTrust } from '../../run/token-check.js';
-import type { KeyedStore } from '../../store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
 import type { AdoptionOptions } from './adoption.js';
 import type { Bindings } from './bindings.js';
 import { enrolDirectly } from './direct-enrolment.js';

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
 import { event } from '../../../../test/support/provisioning-events.js';
-import { applyEvent } from '../../history/records/apply-event.js';
 import type { BindingChange } from '../../model/binding.js';
 import { allPartitions } from '../../model/partition.js';
+import { applyEvent } from '../../state/records/apply-event.js';
 import { readBinding } from './bindings.js';
 import { recordedRetirements } from './recorded-retirements.js';
 

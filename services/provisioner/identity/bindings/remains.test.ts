@@ -3,7 +3,7 @@ import type { Identity } from '../../../../shared/model/identity.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { StoredSecrets } from '../../configuration/profiles/secrets/stored-secrets.js';
+import { StoredSecrets } from '../../content/profiles/secrets/stored-secrets.js';
 import { findRemains, type RemainsSources } from './remains.js';
 
 const clock = new FakeClock();

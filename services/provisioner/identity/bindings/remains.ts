@@ -7,14 +7,14 @@ import { tryParseJson } from '../../../../shared/json.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { type CredentialKind, credentialId } from '../../../../shared/model/installation.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import type { ProfileSet } from '../../configuration/profiles/profile-set.js';
-import { hasAction } from '../../configuration/profiles/schema.js';
-import { isPerNode } from '../../configuration/profiles/secret-values.js';
-import type { SecretStore } from '../../configuration/profiles/secrets/secret-store.js';
-import type { NodeRecords } from '../../history/records/node-records.js';
+import type { ProfileSet } from '../../content/profiles/profile-set.js';
+import { hasAction } from '../../content/profiles/schema.js';
+import { isPerNode } from '../../content/profiles/secret-values.js';
+import type { SecretStore } from '../../content/profiles/secrets/secret-store.js';
 import type { Binding } from '../../model/binding.js';
 import type { Deliveries, Delivery } from '../../model/delivery.js';
-import type { KeyedStore } from '../../store/keyed-store.js';
+import type { NodeRecords } from '../../state/records/node-records.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { spentUses } from './token-uses.js';
 
 export interface RemainsSources {

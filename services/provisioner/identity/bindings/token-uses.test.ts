@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { machine } from '../../../../test/support/harnesses/node-keys-harness.js';
-import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
 import { hasUse, pruneUses, spendUse } from './token-uses.js';
 
 const day = 86_400;

@@ -5,7 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
 import type { ProvisioningClaims } from '../../../../shared/trust/provisioning-token.js';
 import type { Applicant } from '../../model/binding.js';
-import type { KeyedStore } from '../../store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
 
 type Token = Pick<ProvisioningClaims, 'fingerprint' | 'maxUses' | 'expiresAt' | 'notBefore'>;
 

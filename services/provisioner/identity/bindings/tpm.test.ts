@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
 import { sighted } from '../../../../test/support/node-events.js';
 import { memoryDeliveries } from '../../../../test/support/plans.js';
+import type { PublishedBinding } from '../../cycle/sightings/discovery-client.js';
 import type { NodeAgent } from '../../model/node-agent.js';
-import type { PublishedBinding } from '../../transport/sightings/discovery-client.js';
 import { BindingCommands, type BindingCommandsOptions } from './commands.js';
 import { guarded } from './guard.js';
 

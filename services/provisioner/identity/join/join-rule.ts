@@ -2,13 +2,9 @@
 
 import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
 import { matchesNamePattern } from '../../../../shared/model/name-pattern.js';
-import {
-  type ParsedTemplate,
-  parseTemplate,
-  renderTemplate,
-} from '../../configuration/profiles/liquid/engine.js';
-import { describeError } from '../../configuration/profiles/liquid/errors.js';
-import { RenderBudget } from '../../configuration/profiles/liquid/render-budget.js';
+import { type ParsedTemplate, parseTemplate, renderTemplate } from '../../content/profiles/liquid/engine.js';
+import { describeError } from '../../content/profiles/liquid/errors.js';
+import { RenderBudget } from '../../content/profiles/liquid/render-budget.js';
 import { claimAt, flattenConditions } from '../../model/claim-conditions.js';
 import type { JoinFailure, JoinRuleSettings } from '../../model/join.js';
 import type { KeyCache } from './key-cache.js';

@@ -7,7 +7,7 @@ import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { compactJwtPattern, joinAudience, maxJoinJwtBytes } from '../../../../shared/trust/join.js';
 import { Secret } from '../../../../shared/trust/secret.js';
-import { parseJson, toPlain } from '../../configuration/helper/json.js';
+import { parseJson, toPlain } from '../../content/helper/json.js';
 import type { Applicant } from '../../model/binding.js';
 import {
   issuerUnavailable,

@@ -7,7 +7,7 @@ import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
 import { requestWithin } from '../../../../shared/http/request.js';
 import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
-import { parseJson, toPlain } from '../../configuration/helper/json.js';
+import { parseJson, toPlain } from '../../content/helper/json.js';
 import { isSafeKeysUrl, type JoinRuleSettings } from '../../model/join.js';
 
 export type KeySource = Pick<JoinRuleSettings, 'issuer' | 'keys_url' | 'keys_file' | 'ca_file'>;

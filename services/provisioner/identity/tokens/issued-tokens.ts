@@ -8,7 +8,7 @@ import { Secret } from '../../../../shared/trust/secret.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import type { EventSink } from '../../model/event.js';
 import type { Revocation, Revocations } from '../../operator/revocations.js';
-import type { KeyedEntry, KeyedStore } from '../../store/keyed-store.js';
+import type { KeyedEntry, KeyedStore } from '../../state/store/keyed-store.js';
 import { keptAfterExpiryMs, spentUses } from '../bindings/token-uses.js';
 
 /** The stored value. `at` and `expiresAt` are in Unix milliseconds. */

@@ -2,15 +2,15 @@
 
 import { helperFailures, runFailures, upgradeFailures } from '../../../../shared/model/causes.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
-import type { HelperObservation } from '../../configuration/helper/site-helper.js';
-import { hostStates } from '../../fleet/admission.js';
-import type { FleetStatus } from '../../fleet/fleet.js';
+import type { HelperObservation } from '../../content/helper/site-helper.js';
+import type { AttemptObserver, NodeRpc } from '../../cycle/node-client/node-client.js';
+import { hostStates } from '../../cycle/queue/admission.js';
+import type { FleetStatus } from '../../cycle/queue/scheduler.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
 import type { CallCode } from '../../model/node-agent.js';
 import type { NodeEvent } from '../../model/node-event.js';
 import type { FailureReason, OutcomeKind, UpgradeFailureReason } from '../../model/outcome.js';
 import { type RefusalReason, refusalReason } from '../../model/outcome.js';
-import type { AttemptObserver, NodeRpc } from '../../transport/node-client/node-client.js';
 import type { EventLogStatus } from '../status/status.js';
 
 /** Updates the counters and histograms from events and calls. */

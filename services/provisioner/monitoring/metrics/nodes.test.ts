@@ -7,7 +7,7 @@ import { identity } from '../../../../test/support/node-events.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
 import type { ProvisioningEvent } from '../../model/event.js';
 import type { NodeRecord } from '../../model/node-record.js';
-import { HealthCache } from '../../selection/health-cache.js';
+import { HealthCache } from '../selection/health-cache.js';
 import { createNodeMetrics } from './nodes.js';
 
 /** Each node has its state, and the seconds until its credentials expire. They were issued an hour ago. */

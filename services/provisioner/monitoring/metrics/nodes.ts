@@ -5,13 +5,13 @@ import { isWithdrawn } from '../../../../shared/model/causes.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import { driftReasons } from '../../diagnosis/problems.js';
-import { type FindingCode, findingCodes } from '../../diagnosis/rules.js';
 import type { EventSink } from '../../model/event.js';
 import { healths } from '../../model/finding.js';
 import { nodeConditions, nodeStates } from '../../model/node-record.js';
-import type { HealthCache } from '../../selection/health-cache.js';
-import { sumByKey, type Tally } from '../../selection/tally.js';
+import { driftReasons } from '../diagnosis/problems.js';
+import { type FindingCode, findingCodes } from '../diagnosis/rules.js';
+import type { HealthCache } from '../selection/health-cache.js';
+import { sumByKey, type Tally } from '../selection/tally.js';
 
 export interface NodeMetricsOptions {
   readonly metrics: Metrics;

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { systemClock } from '../../../../shared/async/clock.js';
 import { sampleProblem } from '../../../../test/support/provisioning-events.js';
 import type { SiteProblem } from '../../model/problem.js';
-import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
 import { ProblemAnnouncer } from './announcer.js';
 
 const warning: SiteProblem = { ...sampleProblem, severity: 'WARNING' };

@@ -7,7 +7,7 @@ import type { Clock } from '../../../../shared/async/clock.js';
 import { clip } from '../../../../shared/text.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
 import { problemKey, type SiteProblem, severities } from '../../model/problem.js';
-import type { KeyedStore } from '../../store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
 import type { ProblemKind } from './kinds.js';
 
 export interface AnnouncerOptions {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import type { Binding } from '../../model/binding.js';
-import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
 import { BackupProbe } from './backup-probe.js';
 
 const dayMs = 86_400_000;

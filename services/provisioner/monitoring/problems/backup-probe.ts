@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';
 import type { Binding } from '../../model/binding.js';
-import { type KeyedStore, siteSpace } from '../../store/keyed-store.js';
+import { type KeyedStore, siteSpace } from '../../state/store/keyed-store.js';
 
 export interface BackupProbeOptions {
   /** The setting `backup_within`. 0 turns the check off. */

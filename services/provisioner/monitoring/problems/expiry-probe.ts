@@ -6,8 +6,8 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { certificateValidities, type Validity } from '../../../../shared/tls/expiry.js';
 import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
 import { decodeToken } from '../../../../shared/trust/compact-token.js';
-import { presentedCertificates } from '../../transport/sightings/presented-certificates.js';
-import type { WatchStatus } from '../../transport/sightings/watch.js';
+import { presentedCertificates } from '../../cycle/sightings/presented-certificates.js';
+import type { WatchStatus } from '../../cycle/sightings/watch.js';
 import type { StaleFile } from '../status/credentials.js';
 
 const handshakeTimeoutMs = 5_000;

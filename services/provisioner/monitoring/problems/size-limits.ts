@@ -2,8 +2,8 @@
 
 import { maxDiscoveryBindings } from '../../../../shared/model/binding-limit.js';
 import { maxRevocations } from '../../../../shared/trust/stored-revocations.js';
-import type { ProfileSize } from '../../configuration/profiles/sizes.js';
-import type { InstanceCapacity } from '../../transport/tunnels.js';
+import type { ProfileSize } from '../../content/profiles/sizes.js';
+import type { InstanceCapacity } from '../../cycle/node-client/tunnels.js';
 
 export interface SizeLimit extends ProfileSize {
   readonly subject: string;

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
-import { StoreError } from '../../store/log-store.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
+import { StoreError } from '../../state/store/log-store.js';
 import { StoreProbe } from './store-probe.js';
 
 it('reports a failed write until its own write succeeds, and leaves no entry', async () => {

@@ -1,8 +1,8 @@
 // Detects a full disk and failed writes of the keyed store, and their end, even if the site is idle.
 
 import { statfs } from 'node:fs/promises';
-import type { KeyedStore } from '../../store/keyed-store.js';
-import { StoreError } from '../../store/log-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { StoreError } from '../../state/store/log-store.js';
 
 /** A smaller write could fit into the file's last block on a full disk. */
 const padding = ' '.repeat(8_192);

@@ -1,6 +1,6 @@
 // Reports the expiry and usability of the provisioner's keys and certificates.
 
-import type { SigningState } from '../../credentials/tokens/signing.js';
+import type { SigningState } from '../../content/tokens/signing.js';
 
 export interface CredentialState {
   /** The name of the setting. */

@@ -4,8 +4,8 @@ import { FleetHarness } from '../../../../test/support/harnesses/fleet-harness.j
 import { defaultContext } from '../../../../test/support/harnesses/waits-harness.js';
 import { identity } from '../../../../test/support/node-events.js';
 import { sampleEvents } from '../../../../test/support/provisioning-events.js';
-import { historyOf } from '../../history/records/history.js';
 import type { ProvisioningEvent } from '../../model/event.js';
+import { historyOf } from '../../state/records/history.js';
 import { HostQueries } from './host-queries.js';
 
 const runs = Array.from({ length: 10 }, () => sampleEvents('a', newRunId()));

@@ -3,10 +3,8 @@
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { BootId, Identity, RunId } from '../../../../shared/model/identity.js';
-import type { HostState } from '../../fleet/admission.js';
-import type { HostQuery, HostReader, HostView } from '../../fleet/host-reader.js';
-import type { History } from '../../history/records/history.js';
-import { newRecord } from '../../history/records/record-change.js';
+import type { HostState } from '../../cycle/queue/admission.js';
+import type { HostQuery, HostReader, HostView } from '../../cycle/queue/host-reader.js';
 import type { StepName } from '../../model/event.js';
 import {
   lastFinishedRun,
@@ -14,6 +12,8 @@ import {
   type RecordedRun,
   type RecordOf,
 } from '../../model/node-record.js';
+import type { History } from '../../state/records/history.js';
+import { newRecord } from '../../state/records/record-change.js';
 import type { ProvisionerInfo } from './status.js';
 import type { HostSituation, ShownRun, Wait, WaitContext } from './waits/wait.js';
 import { waitsOf } from './waits/waits.js';

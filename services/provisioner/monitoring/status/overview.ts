@@ -3,17 +3,17 @@
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { Readiness } from '../../../../shared/telemetry/monitor.js';
-import type { SiteHelper } from '../../configuration/helper/site-helper.js';
-import type { ProfileSource } from '../../configuration/profiles/profile-source.js';
-import type { Breaker } from '../../fleet/breaker.js';
-import type { Fleet } from '../../fleet/fleet.js';
-import type { OperatorPause } from '../../fleet/pause.js';
-import type { StalenessPolicy } from '../../fleet/staleness.js';
-import type { NodeRecords } from '../../history/records/node-records.js';
+import type { SiteHelper } from '../../content/helper/site-helper.js';
+import type { ProfileSource } from '../../content/profiles/profile-source.js';
+import type { Confirmations } from '../../cycle/confirmations.js';
+import type { Breaker } from '../../cycle/queue/breaker.js';
+import type { OperatorPause } from '../../cycle/queue/pause.js';
+import type { Fleet } from '../../cycle/queue/scheduler.js';
+import type { StalenessPolicy } from '../../cycle/queue/staleness.js';
+import type { Sightings } from '../../cycle/sightings/sightings.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
 import type { NodeEvent } from '../../model/node-event.js';
-import type { Confirmations } from '../../run/confirmations.js';
-import type { Sightings } from '../../transport/sightings/sightings.js';
+import type { NodeRecords } from '../../state/records/node-records.js';
 import type { CredentialState } from './credentials.js';
 import { HostQueries } from './host-queries.js';
 import { RunCounters } from './run-counters.js';

@@ -1,13 +1,13 @@
 // Types for the provisioner's status, as returned by GetStatus.
 
 import type { Readiness } from '../../../../shared/telemetry/monitor.js';
-import type { ProfilesStatus } from '../../configuration/profiles/profile-source.js';
-import type { BreakerStatus } from '../../fleet/breaker.js';
-import type { FleetStatus } from '../../fleet/fleet.js';
-import type { EventLogStatus as LogStatus } from '../../history/events/log/status.js';
+import type { ProfilesStatus } from '../../content/profiles/profile-source.js';
+import type { BreakerStatus } from '../../cycle/queue/breaker.js';
+import type { FleetStatus } from '../../cycle/queue/scheduler.js';
+import type { WatchStatus } from '../../cycle/sightings/watch.js';
 import type { SiteProblem } from '../../model/problem.js';
-import type { PauseRecord } from '../../store/pause-store.js';
-import type { WatchStatus } from '../../transport/sightings/watch.js';
+import type { EventLogStatus as LogStatus } from '../../state/events/log/status.js';
+import type { PauseRecord } from '../../state/store/pause-store.js';
 import type { CredentialState } from './credentials.js';
 import type { RateName } from './rates.js';
 import type { OutcomeCount } from './run-counters.js';

@@ -2,9 +2,9 @@
 
 import { createHash, randomUUID } from 'node:crypto';
 import { decodeToJson } from '../../../../shared/grpc/json.js';
-import type { LogReplaced } from '../../history/events/watch/start.js';
 import type { LogEvent, LogGap } from '../../model/log-reader.js';
 import type { SiteProblem } from '../../model/problem.js';
+import type { LogReplaced } from '../../state/events/watch/start.js';
 
 export interface CloudEvent {
   readonly specversion: '1.0';

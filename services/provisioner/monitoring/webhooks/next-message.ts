@@ -1,12 +1,12 @@
 // Reads the contents of a webhook's next request from the event log.
 
 import type { TimeSlicer } from '../../../../shared/async/time-slicer.js';
-import { type EventFilter, matches } from '../../history/events/watch/filter.js';
-import { maxScanned } from '../../history/events/watch/listing.js';
-import { maxBatchBytes, maxBatchEvents, readItems } from '../../history/events/watch/log-slice.js';
-import { logReplaced, type Position } from '../../history/events/watch/start.js';
 import type { EventLogReader } from '../../model/log-reader.js';
 import type { WebhookCursor } from '../../model/webhook.js';
+import { type EventFilter, matches } from '../../state/events/watch/filter.js';
+import { maxScanned } from '../../state/events/watch/listing.js';
+import { maxBatchBytes, maxBatchEvents, readItems } from '../../state/events/watch/log-slice.js';
+import { logReplaced, type Position } from '../../state/events/watch/start.js';
 import { type CloudEvent, fromGap, fromLogEvent } from './cloud-events.js';
 
 /** One gap, consecutive matching events, or one summary. */

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import type { OperatorCertificate } from '../../model/operator-certificate.js';
-import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
 import { KnownCertificates } from './known-certificates.js';
 
 const dayMs = 86_400_000;

@@ -9,7 +9,7 @@ import {
   type OperatorCertificate,
   operatorCertificateSchema,
 } from '../../model/operator-certificate.js';
-import type { KeyedEntry, KeyedStore } from '../../store/keyed-store.js';
+import type { KeyedEntry, KeyedStore } from '../../state/store/keyed-store.js';
 
 export interface KnownCertificatesOptions {
   readonly store: Pick<KeyedStore, 'list' | 'put' | 'delete'>;

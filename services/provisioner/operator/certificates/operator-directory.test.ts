@@ -13,7 +13,7 @@ import {
 } from '../../../../test/support/certificates.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { MemoryKeyedStore } from '../../store/local/memory-keyed-store.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
 import { IssuedFiles } from './issued-files.js';
 import { KnownCertificates } from './known-certificates.js';
 import { OperatorDirectory } from './operator-directory.js';

@@ -1,7 +1,7 @@
 // Limits the memory held by pending dry runs. They execute one at a time and each input can be 4 MB, so the queue would
 // otherwise grow without bound.
 
-import { ControlError } from '../control-error.js';
+import { ControlError } from '../../model/control-error.js';
 
 /** The limit on the total size of pending inputs. A single larger input is allowed if no other is pending. */
 const defaultMaxBytes = 16 << 20;

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import type { HelperDryRun } from '../../configuration/helper/dry-run.js';
-import { encodeInput } from '../../configuration/helper/input.js';
-import { parseReply } from '../../configuration/helper/reply.js';
+import type { HelperDryRun } from '../../content/helper/dry-run.js';
+import { encodeInput } from '../../content/helper/input.js';
+import { parseReply } from '../../content/helper/reply.js';
+import { ControlError } from '../../model/control-error.js';
 import type { HelperInput } from '../../model/helper.js';
-import { ControlError } from '../control-error.js';
 import { ByteBudget } from './byte-budget.js';
 import { type DryRunInput, type DryRunOptions, dryRun } from './dry-run.js';
 import { InputError } from './input.js';

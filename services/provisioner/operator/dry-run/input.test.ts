@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Identity } from '../../../../shared/model/identity.js';
-import { encodeInput } from '../../configuration/helper/input.js';
+import { encodeInput } from '../../content/helper/input.js';
 import type { Inventory } from '../../model/inventory.js';
 import { InputError, readInput } from './input.js';
 

@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { tryParseJson } from '../../../../shared/json.js';
-import { parseJson } from '../../configuration/helper/json.js';
+import { parseJson } from '../../content/helper/json.js';
 
 /** A node as described by the helper's input. */
 export interface DescribedNode {

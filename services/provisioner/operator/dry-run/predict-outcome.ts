@@ -4,10 +4,10 @@
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { count } from '../../../../shared/text.js';
 import type { ServerTokenClaims } from '../../../../shared/trust/server-token.js';
+import { type DecisionContext, decide } from '../../cycle/run/decision.js';
 import { tlsRequestsOf } from '../../model/certificate-request.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { FailureReason, OutcomeKind, RefusalReason, UpgradeFailureReason } from '../../model/outcome.js';
-import { type DecisionContext, decide } from '../../run/decision.js';
 import { type AgentContext, refusedByAgents } from './refused-by-agents.js';
 
 export interface PredictedOutcome {

@@ -1,7 +1,7 @@
 import { createPublicKey } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { makeCertificate } from '../../../../test/support/certificates.js';
-import { parseReply } from '../../configuration/helper/reply.js';
+import { parseReply } from '../../content/helper/reply.js';
 import { type AgentContext, refusedByAgents } from './refused-by-agents.js';
 
 function refusalOf(reply: object, node: Partial<AgentContext> = {}) {

@@ -8,9 +8,9 @@ import { enablesProvisioning, provisionKey } from '../../../../shared/agent/stat
 import { clip } from '../../../../shared/text.js';
 import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.js';
 import { isSameKey } from '../../../../shared/trust/same-key.js';
+import { configurationFrom, type EncryptedKey } from '../../cycle/run/configuration.js';
 import { plannedFiles } from '../../model/certificate-files.js';
 import type { HelperReply } from '../../model/helper.js';
-import { configurationFrom, type EncryptedKey } from '../../run/configuration.js';
 
 export interface AgentContext {
   /** True if the node is in provisioning mode unless its configuration disables it. */

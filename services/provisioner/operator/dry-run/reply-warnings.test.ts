@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseReply } from '../../configuration/helper/reply.js';
+import { parseReply } from '../../content/helper/reply.js';
 import { replyWarnings } from './reply-warnings.js';
 
 const features = { jwt: true, ed25519: true, pki: true, upgrades: true };

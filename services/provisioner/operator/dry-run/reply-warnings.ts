@@ -3,11 +3,11 @@
 import { managedSettingsSchema } from '../../../../shared/agent/state/managed-settings.js';
 import { monthWarning } from '../../../../shared/config/durations.js';
 import { suggestion } from '../../../../shared/config/nearest.js';
-import { pathOf } from '../../configuration/helper/fields.js';
-import { type JsonMember, parseJson } from '../../configuration/helper/json.js';
-import { certificateKeys } from '../../configuration/helper/reply-certificates.js';
+import { pathOf } from '../../content/helper/fields.js';
+import { type JsonMember, parseJson } from '../../content/helper/json.js';
+import { certificateKeys } from '../../content/helper/reply-certificates.js';
+import type { RunFeatures } from '../../cycle/run/run-context.js';
 import type { HelperReply } from '../../model/helper.js';
-import type { RunFeatures } from '../../run/run-context.js';
 
 const maxWarnings = 50;
 

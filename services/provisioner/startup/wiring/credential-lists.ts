@@ -1,7 +1,7 @@
 // Builds the stored lists of credentials: operators, revoked operators, revoked tokens and issued tokens.
 
 import { compileRoles } from '../../../../shared/tls/roles.js';
-import { type SignerSources, signLimitedToken } from '../../credentials/tokens/limited-token-signer.js';
+import { type SignerSources, signLimitedToken } from '../../content/tokens/limited-token-signer.js';
 import { IssuedTokens } from '../../identity/tokens/issued-tokens.js';
 import type { RevocationKind } from '../../model/revocation.js';
 import { IssuedFiles } from '../../operator/certificates/issued-files.js';

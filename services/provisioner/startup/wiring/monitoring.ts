@@ -2,8 +2,8 @@
 
 import type { Readiness } from '../../../../shared/telemetry/monitor.js';
 import { productVersion } from '../../../../shared/telemetry/version.js';
-import type { Fleet } from '../../fleet/fleet.js';
-import type { OperatorPause } from '../../fleet/pause.js';
+import type { OperatorPause } from '../../cycle/queue/pause.js';
+import type { Fleet } from '../../cycle/queue/scheduler.js';
 import { registerDatabaseMetrics } from '../../monitoring/metrics/database.js';
 import { registerGauges } from '../../monitoring/metrics/metrics.js';
 import type { NodeMetrics } from '../../monitoring/metrics/nodes.js';

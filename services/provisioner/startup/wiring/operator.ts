@@ -1,7 +1,7 @@
 // Builds the operator's commands for nodes and names.
 
 import { systemLookup } from '../../../../shared/net/lookup.js';
-import type { Fleet } from '../../fleet/fleet.js';
+import type { Fleet } from '../../cycle/queue/scheduler.js';
 import { Adoption } from '../../identity/bindings/adoption.js';
 import { BindingCommands } from '../../identity/bindings/commands.js';
 import { EphemeralNames } from '../../identity/bindings/ephemeral-names.js';

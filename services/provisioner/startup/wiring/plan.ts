@@ -1,12 +1,12 @@
 // Builds the planners of the revision in use and of candidates.
 
 import { productVersion } from '../../../../shared/telemetry/version.js';
-import { CandidatePacer } from '../../changes/revisions/candidate-pacer.js';
-import type { ProfileSet } from '../../configuration/profiles/profile-set.js';
-import type { SiteWatch } from '../../diagnosis/site-watch.js';
-import type { NodeSelector } from '../../selection/selector.js';
+import type { ProfileSet } from '../../content/profiles/profile-set.js';
+import type { SiteWatch } from '../../monitoring/diagnosis/site-watch.js';
+import type { NodeSelector } from '../../monitoring/selection/selector.js';
 import { type BasisOptions, BasisSource } from '../../updates/plan/basis.js';
 import { type PlannedCandidate, Planner, type PlannerOptions } from '../../updates/plan/planner.js';
+import { CandidatePacer } from '../../updates/revisions/candidate-pacer.js';
 import { assessedSettings } from '../assessed-settings.js';
 import type { Base } from './base.js';
 import type { Runs } from './run.js';

@@ -2,18 +2,18 @@
 
 import { randomBytes } from 'node:crypto';
 import type { Identity } from '../../../../shared/model/identity.js';
-import { createHelper, SiteHelper, type SiteHelperOptions } from '../../configuration/helper/site-helper.js';
-import { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
-import { Breaker } from '../../fleet/breaker.js';
+import { createHelper, SiteHelper, type SiteHelperOptions } from '../../content/helper/site-helper.js';
+import { ProfileHelper } from '../../content/profiles/profile-helper.js';
+import { Confirmations, confirmTimeoutMs } from '../../cycle/confirmations.js';
+import { Breaker } from '../../cycle/queue/breaker.js';
+import { Fences } from '../../cycle/run/fences.js';
+import { IgnoredUpgrades } from '../../cycle/run/ignored-upgrades.js';
+import { createConfirmationPoller } from '../../cycle/run/probe.js';
+import type { RunnerDependencies } from '../../cycle/run/runner.js';
+import { TargetChecks } from '../../cycle/run/target-checks.js';
 import { lastDeliveredRun } from '../../model/node-record.js';
 import { newMarkedRunId } from '../../model/run-id.js';
 import { LastInputs } from '../../operator/dry-run/last-inputs.js';
-import { Confirmations, confirmTimeoutMs } from '../../run/confirmations.js';
-import { Fences } from '../../run/fences.js';
-import { IgnoredUpgrades } from '../../run/ignored-upgrades.js';
-import { createConfirmationPoller } from '../../run/probe.js';
-import type { RunnerDependencies } from '../../run/runner.js';
-import { TargetChecks } from '../../run/target-checks.js';
 import { StoredDeliveries } from '../../updates/deliveries/deliveries.js';
 import type { Base, Later } from './base.js';
 import type { Network } from './transport.js';

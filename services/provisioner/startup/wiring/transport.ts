@@ -5,18 +5,18 @@ import { insecureNodeCredentials } from '../../../../shared/grpc/client/node-cre
 import { serviceCredentials } from '../../../../shared/grpc/client/service-credentials.js';
 import { parseCidr } from '../../../../shared/net/dial-policy.js';
 import { systemLookup } from '../../../../shared/net/lookup.js';
-import { IdleStreams } from '../../fleet/intake/idle-streams.js';
-import { watchListener } from '../../fleet/intake/watch-listener.js';
+import { IdleStreams } from '../../cycle/intake/idle-streams.js';
+import { watchListener } from '../../cycle/intake/watch-listener.js';
+import { createDialer, createFirstContact, type DialerOptions } from '../../cycle/node-client/dialer.js';
+import { Tunnels } from '../../cycle/node-client/tunnels.js';
+import { DiscoveryCas } from '../../cycle/sightings/discovery-cas.js';
+import { DiscoveryClient } from '../../cycle/sightings/discovery-client.js';
+import { Sightings } from '../../cycle/sightings/sightings.js';
+import { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
 import { guarded } from '../../identity/bindings/guard.js';
 import { NodeKeys } from '../../identity/bindings/node-keys.js';
 import type { Dial, FirstContact } from '../../model/node-agent.js';
 import type { NodeEvent } from '../../model/node-event.js';
-import { createDialer, createFirstContact, type DialerOptions } from '../../transport/node-client/dialer.js';
-import { DiscoveryCas } from '../../transport/sightings/discovery-cas.js';
-import { DiscoveryClient } from '../../transport/sightings/discovery-client.js';
-import { Sightings } from '../../transport/sightings/sightings.js';
-import { SiteRefusals } from '../../transport/sightings/site-refusals.js';
-import { Tunnels } from '../../transport/tunnels.js';
 import type { Trust } from '../trust.js';
 import type { Base, Later } from './base.js';
 

@@ -8,8 +8,8 @@ import type { Identity } from '../../../../shared/model/identity.js';
 import type { NamedSecret } from '../../../../shared/model/node-files.js';
 import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import { Secret } from '../../../../shared/trust/secret.js';
-import type { ProfileSet } from '../../configuration/profiles/profile-set.js';
-import { valueFor } from '../../configuration/profiles/secret-values.js';
+import type { ProfileSet } from '../../content/profiles/profile-set.js';
+import { valueFor } from '../../content/profiles/secret-values.js';
 import type { Delivery, RecalledSecrets } from '../../model/delivery.js';
 import { keyedDigest } from './digests.js';
 

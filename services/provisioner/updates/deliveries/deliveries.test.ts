@@ -11,7 +11,7 @@ import { identity } from '../../../../test/support/node-events.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
 import { inputFor, memoryDeliveries } from '../../../../test/support/plans.js';
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { parseReply } from '../../configuration/helper/reply.js';
+import { parseReply } from '../../content/helper/reply.js';
 import type { Deliveries, Delivery } from '../../model/delivery.js';
 import { matchDeliveries } from '../../model/delivery-match.js';
 import { changesBetween, isUnchanged } from '../../model/update-changes.js';

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { RunId } from '../../../../shared/model/identity.js';
 import { credentialKinds, credentialStates } from '../../../../shared/model/installation.js';
 import type { Delivery } from '../../model/delivery.js';
-import { maxValueBytes } from '../../store/keyed-rows.js';
+import { maxValueBytes } from '../../state/store/keyed-rows.js';
 
 const text = z.string();
 const texts = z.array(text);

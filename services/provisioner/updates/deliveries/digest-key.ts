@@ -5,7 +5,7 @@ import { ConfigError } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../../../shared/files/text-file.js';
 import { Secret } from '../../../../shared/trust/secret.js';
-import type { KeyedStore } from '../../store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
 
 const space = 'site';
 const name = 'digest-key';

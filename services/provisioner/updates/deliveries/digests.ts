@@ -2,7 +2,7 @@
 
 import { createHmac } from 'node:crypto';
 import type { Identity } from '../../../../shared/model/identity.js';
-import { collectivesOf, minAbsoluteExp } from '../../credentials/tokens/server-claims.js';
+import { collectivesOf, minAbsoluteExp } from '../../content/tokens/server-claims.js';
 import { tlsIdOf, tlsRequestsOf } from '../../model/certificate-request.js';
 import type { Delivery } from '../../model/delivery.js';
 import {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { sleep } from '../../../../shared/async/clock.js';
 import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
-import { maxReloadWaitMs } from '../../configuration/profiles/profile-source.js';
+import { maxReloadWaitMs } from '../../content/profiles/profile-source.js';
 
 const names = ['db1', 'lb1', 'web1', 'web2'];
 const profileOf = (role: string) => ({

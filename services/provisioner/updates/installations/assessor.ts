@@ -8,11 +8,11 @@ import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import type { ProfileReads, ProfileSet } from '../../configuration/profiles/profile-set.js';
-import type { NodeRecords } from '../../history/records/node-records.js';
-import { storableText } from '../../history/records/storable-text.js';
+import type { ProfileReads, ProfileSet } from '../../content/profiles/profile-set.js';
 import type { ProvisioningEvent } from '../../model/event.js';
 import { type Assessment, isUpToDate, type NodeRecord } from '../../model/node-record.js';
+import type { NodeRecords } from '../../state/records/node-records.js';
+import { storableText } from '../../state/records/storable-text.js';
 import type { Basis, BasisSource } from '../plan/basis.js';
 import type { Evaluator } from '../plan/evaluator.js';
 

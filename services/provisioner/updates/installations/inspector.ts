@@ -7,11 +7,11 @@ import { type Identity, newRunId } from '../../../../shared/model/identity.js';
 import type { Installation } from '../../../../shared/model/installation.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
+import { isTransient } from '../../cycle/run/retry/retry-policy.js';
+import { Session } from '../../cycle/run/session.js';
 import { supportOf } from '../../model/helper.js';
 import { type Dial, NodeCallError } from '../../model/node-agent.js';
 import type { SightedNode } from '../../model/node-event.js';
-import { isTransient } from '../../run/retry/retry-policy.js';
-import { Session } from '../../run/session.js';
 import type { StoredDeliveries } from '../deliveries/deliveries.js';
 
 export interface InspectorOptions {

@@ -7,8 +7,6 @@ import type { CheckIn } from '../../../../shared/model/check-in.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import { installed } from '../../history/records/apply-installation.js';
-import type { NodeRecords } from '../../history/records/node-records.js';
 import { withAgentState } from '../../model/agent-upgrade.js';
 import type { Deliveries, Delivery } from '../../model/delivery.js';
 import {
@@ -23,6 +21,8 @@ import type { EventSink } from '../../model/event.js';
 import type { SightedNode } from '../../model/node-event.js';
 import { installedRun, isOpen, lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
 import { logMarkOf } from '../../model/restored.js';
+import { installed } from '../../state/records/apply-installation.js';
+import type { NodeRecords } from '../../state/records/node-records.js';
 import type { Assessor } from './assessor.js';
 import type { Inspector } from './inspector.js';
 

@@ -2,10 +2,10 @@
 
 import { hash } from 'node:crypto';
 import type { Identity } from '../../../../shared/model/identity.js';
-import { ProfileDigests, type UsedParts } from '../../configuration/profiles/node-digest.js';
-import type { ProfileReads, ProfileSet } from '../../configuration/profiles/profile-set.js';
-import { allRows } from '../../configuration/profiles/rows.js';
-import { hostCoveredBy, type Issuer } from '../../credentials/certificates/issuer.js';
+import { hostCoveredBy, type Issuer } from '../../content/certificates/issuer.js';
+import { ProfileDigests, type UsedParts } from '../../content/profiles/node-digest.js';
+import type { ProfileReads, ProfileSet } from '../../content/profiles/profile-set.js';
+import { allRows } from '../../content/profiles/rows.js';
 import { currentFallback } from '../../model/agent-upgrade.js';
 import type { Binding } from '../../model/binding.js';
 import { lastFailedUpdate } from '../../model/failed-update.js';

@@ -3,8 +3,8 @@ import { type FileRules, fileId, fileRulesSchema } from '../../../../shared/mode
 import { newRunId } from '../../../../shared/model/identity.js';
 import type { Installation } from '../../../../shared/model/installation.js';
 import { inputFor, memoryDeliveries } from '../../../../test/support/plans.js';
-import { encodeInput } from '../../configuration/helper/input.js';
-import { parseReply } from '../../configuration/helper/reply.js';
+import { encodeInput } from '../../content/helper/input.js';
+import { parseReply } from '../../content/helper/reply.js';
 import { matchDeliveries } from '../../model/delivery-match.js';
 import { effectsOf, type PlannedUpdate, refusedPaths } from './effects.js';
 

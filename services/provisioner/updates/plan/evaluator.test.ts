@@ -3,7 +3,7 @@ import { systemClock } from '../../../../shared/async/clock.js';
 import type { RunId } from '../../../../shared/model/identity.js';
 import { nodeRecord } from '../../../../test/support/node-records.js';
 import { inputFor, memoryDeliveries } from '../../../../test/support/plans.js';
-import { parseReply } from '../../configuration/helper/reply.js';
+import { parseReply } from '../../content/helper/reply.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import { Evaluator } from './evaluator.js';

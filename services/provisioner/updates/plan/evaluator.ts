@@ -4,12 +4,14 @@ import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { CredentialId, CredentialKind } from '../../../../shared/model/installation.js';
-import type { HelperDryRunner } from '../../configuration/helper/dry-run.js';
-import { encodeInput } from '../../configuration/helper/input.js';
-import type { ProfileHelper } from '../../configuration/profiles/profile-helper.js';
-import { type ProfileReads, RenderError } from '../../configuration/profiles/profile-set.js';
-import type { ProfilesStatus } from '../../configuration/profiles/profile-source.js';
-import { isAbsoluteExp } from '../../credentials/tokens/server-claims.js';
+import type { HelperDryRunner } from '../../content/helper/dry-run.js';
+import { encodeInput } from '../../content/helper/input.js';
+import type { ProfileHelper } from '../../content/profiles/profile-helper.js';
+import { type ProfileReads, RenderError } from '../../content/profiles/profile-set.js';
+import type { ProfilesStatus } from '../../content/profiles/profile-source.js';
+import { isAbsoluteExp } from '../../content/tokens/server-claims.js';
+import { deferralOf } from '../../cycle/run/decision.js';
+import type { Enrolment } from '../../cycle/run/run-context.js';
 import { readBinding } from '../../identity/bindings/bindings.js';
 import type { Binding } from '../../model/binding.js';
 import { type Delivery, hasKnownFiles } from '../../model/delivery.js';
@@ -38,9 +40,7 @@ import {
   replacedName,
   type UpdateContext,
 } from '../../model/update-changes.js';
-import { deferralOf } from '../../run/decision.js';
-import type { Enrolment } from '../../run/run-context.js';
-import type { KeyedStore } from '../../store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
 import type { StoredDeliveries } from '../deliveries/deliveries.js';
 import { unpackInput } from '../deliveries/stored-input.js';
 import { effectsOf, refusedPaths } from './effects.js';

@@ -6,13 +6,13 @@ import {
   maxReloadWaitMs,
   type ProfileSource,
   type ProfilesStatus,
-} from '../../configuration/profiles/profile-source.js';
-import type { SiteWatch } from '../../diagnosis/site-watch.js';
+} from '../../content/profiles/profile-source.js';
 import type { NodeKeysMode } from '../../model/binding.js';
 import { isUpToDate, type NodeRecord, type RecordOf } from '../../model/node-record.js';
 import type { NodeSelection } from '../../model/node-selection.js';
 import { hasServiceFinding } from '../../model/service-problems.js';
-import type { Completeness, NodeSelector } from '../../selection/selector.js';
+import type { SiteWatch } from '../../monitoring/diagnosis/site-watch.js';
+import type { Completeness, NodeSelector } from '../../monitoring/selection/selector.js';
 import type { Basis, BasisSource } from './basis.js';
 import { Evaluator, type EvaluatorOptions, type PlanEvaluation } from './evaluator.js';
 import { type FirstConfigurationOptions, planFirstConfiguration, stageOf } from './first-configuration.js';

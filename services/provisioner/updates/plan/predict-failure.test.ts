@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { inputFor } from '../../../../test/support/plans.js';
-import { parseReply } from '../../configuration/helper/reply.js';
+import { parseReply } from '../../content/helper/reply.js';
 import { type PredictionContext, predictFailure } from './predict-failure.js';
 
 const context: PredictionContext = {

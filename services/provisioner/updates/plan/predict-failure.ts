@@ -2,19 +2,19 @@
 
 import { count } from '../../../../shared/text.js';
 import { newX25519Pair } from '../../../../shared/trust/key-transfer.js';
-import { encodeInput } from '../../configuration/helper/input.js';
-import type { HelperInput, HelperReply } from '../../model/helper.js';
-import { readInput } from '../../operator/dry-run/input.js';
-import { predictOutcome } from '../../operator/dry-run/predict-outcome.js';
+import { encodeInput } from '../../content/helper/input.js';
 import {
   type DecisionContext,
   decideUpgrade,
   deferralOf,
   refusalOf,
   whyNotUpdatable,
-} from '../../run/decision.js';
-import type { RunFeatures } from '../../run/run-context.js';
-import { encryptFor } from '../../run/steps/make-credentials.js';
+} from '../../cycle/run/decision.js';
+import type { RunFeatures } from '../../cycle/run/run-context.js';
+import { encryptFor } from '../../cycle/run/steps/make-credentials.js';
+import type { HelperInput, HelperReply } from '../../model/helper.js';
+import { readInput } from '../../operator/dry-run/input.js';
+import { predictOutcome } from '../../operator/dry-run/predict-outcome.js';
 
 export interface PredictedFailure {
   readonly result: 'FAILED' | 'REFUSED' | 'DEFERRED';

@@ -5,10 +5,6 @@ import { type Advice, renderAdvice } from '../../../../shared/model/advice.js';
 import { causes, findCause } from '../../../../shared/model/causes.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import { type LeftOutReason, whyLeftOut } from '../../../../shared/model/plan-selection.js';
-import { circumstancesOf, plannedCause } from '../../diagnosis/circumstances.js';
-import type { Diagnose } from '../../diagnosis/diagnose.js';
-import { rules } from '../../diagnosis/rules.js';
-import type { SiteTraits } from '../../diagnosis/subject.js';
 import { currentFallback } from '../../model/agent-upgrade.js';
 import { contentFailureOf } from '../../model/content-failure.js';
 import { configurationIdOf, type Delivery } from '../../model/delivery.js';
@@ -36,6 +32,10 @@ import {
   hasOtherAuthority,
   type PathChanges,
 } from '../../model/update-changes.js';
+import { circumstancesOf, plannedCause } from '../../monitoring/diagnosis/circumstances.js';
+import type { Diagnose } from '../../monitoring/diagnosis/diagnose.js';
+import { rules } from '../../monitoring/diagnosis/rules.js';
+import type { SiteTraits } from '../../monitoring/diagnosis/subject.js';
 import type { Effects } from './effects.js';
 import type { PredictedFailure } from './predict-failure.js';
 

@@ -9,12 +9,12 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { safeStatements } from '../../../../shared/tls/ca-statement-file.js';
 import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
 import { type CaStatement, formatStatements, wouldAccept } from '../../../../shared/trust/ca-statement.js';
+import { NodeTasks } from '../../cycle/run/retry/node-tasks.js';
 import type { Bindings } from '../../identity/bindings/bindings.js';
 import type { Dial, NodeAddress } from '../../model/node-agent.js';
 import type { NodeEvent } from '../../model/node-event.js';
 import type { RecordOf } from '../../model/node-record.js';
 import { recordedLocation } from '../../operator/recorded-location.js';
-import { NodeTasks } from '../../run/retry/node-tasks.js';
 
 export interface DistributionOptions {
   readonly trust: {

@@ -2,11 +2,14 @@
 
 import { expect } from 'vitest';
 import type { Publishing } from '../../../../services/provisioner/api/revision-service.js';
-import type { ChangeOptions } from '../../../../services/provisioner/changes/change.js';
-import type { ChangeHistory, ListedChange } from '../../../../services/provisioner/changes/change-history.js';
+import { ControlError } from '../../../../services/provisioner/model/control-error.js';
 import type { NodeSelection } from '../../../../services/provisioner/model/node-selection.js';
-import { ControlError } from '../../../../services/provisioner/operator/control-error.js';
-import { SelectionError } from '../../../../services/provisioner/selection/selector.js';
+import { SelectionError } from '../../../../services/provisioner/monitoring/selection/selector.js';
+import type { ChangeOptions } from '../../../../services/provisioner/updates/changes/change.js';
+import type {
+  ChangeHistory,
+  ListedChange,
+} from '../../../../services/provisioner/updates/changes/change-history.js';
 import { raceAbort } from '../../../../shared/async/clock.js';
 import type { Simulation } from '../../simulation/simulation.js';
 import { bundleOf, type Revision } from './content.js';

@@ -1,7 +1,7 @@
 // The site's three profiles: what a revision gives each node, and which content fails its hook.
 
 import { join } from 'node:path';
-import type { Bundle } from '../../../../services/provisioner/configuration/profiles/bundle.js';
+import type { Bundle } from '../../../../services/provisioner/content/profiles/bundle.js';
 
 export const profileNames = ['cache', 'db', 'web'] as const;
 export type ProfileName = (typeof profileNames)[number];

@@ -1,7 +1,7 @@
 // Records what was asked of the site, and what reached its nodes. The rules judge the product from this record alone.
 // Times are monotonic milliseconds.
 
-import type { ChangeOptions } from '../../../../services/provisioner/changes/change.js';
+import type { ChangeOptions } from '../../../../services/provisioner/updates/changes/change.js';
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { DirectoryDisk } from '../../simulation/directory-disk.js';
 import { type Content, contentOf, paths, type Revision } from './content.js';

@@ -1,12 +1,12 @@
 // Enters the site's writes, events, deliveries and hook runs in the ledger, and applies the rules to each.
 
-import { type Change, changeSchema } from '../../../../services/provisioner/changes/change.js';
+import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.js';
+import { type Change, changeSchema } from '../../../../services/provisioner/updates/changes/change.js';
 import {
   changeIdOf,
   historySchema,
-} from '../../../../services/provisioner/changes/revisions/revision-store.js';
-import { type Rollout, rolloutSchema } from '../../../../services/provisioner/changes/rollouts/rollout.js';
-import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.js';
+} from '../../../../services/provisioner/updates/revisions/revision-store.js';
+import { type Rollout, rolloutSchema } from '../../../../services/provisioner/updates/rollouts/rollout.js';
 import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import { type Content, failsOn, isSame, profileOf } from './content.js';
 import { checkUpdate, isFrozen } from './delivery-rules.js';

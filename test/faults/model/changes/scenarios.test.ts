@@ -1,7 +1,7 @@
 // Scripts the cases of changes that random histories rarely reach. The histories' rules apply throughout.
 
 import { describe, expect, test } from 'vitest';
-import type { ListedChange } from '../../../../services/provisioner/changes/change-history.js';
+import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.js';
 import type { ApplyOptions } from './admin.js';
 import { firstRevision, type Revision } from './content.js';
 import { reloadMs } from './ledger.js';

@@ -3,8 +3,8 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { openKeyedJournal } from '../../../../services/provisioner/store/local/keyed-journal.js';
-import { openRecordJournal } from '../../../../services/provisioner/store/local/record-journal.js';
+import { openKeyedJournal } from '../../../../services/provisioner/state/store/local/keyed-journal.js';
+import { openRecordJournal } from '../../../../services/provisioner/state/store/local/record-journal.js';
 import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { size } from '../../../fleets/sizes.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';

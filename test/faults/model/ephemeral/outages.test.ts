@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { DatabaseHealth } from '../../../../services/provisioner/store/database-health.js';
+import type { DatabaseHealth } from '../../../../services/provisioner/state/store/database-health.js';
 import { dayMs, EphemeralSite, hourMs, minuteMs } from './site.js';
 
 type Database = { -readonly [Key in keyof DatabaseHealth]: DatabaseHealth[Key] };

@@ -1,6 +1,6 @@
 // The operator's commands and the faults that a history is made of.
 
-import { ControlError } from '../../../../services/provisioner/operator/control-error.js';
+import { ControlError } from '../../../../services/provisioner/model/control-error.js';
 import type { Random } from '../../../../shared/async/random.js';
 import { oneOf } from '../../../fleets/personas/seeded-random.js';
 import { memberNames } from '../../simulation/cluster.js';

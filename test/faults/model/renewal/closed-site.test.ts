@@ -2,10 +2,10 @@
 
 import { generateKeyPairSync, randomUUID, X509Certificate } from 'node:crypto';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { sshPublicKeyOf } from '../../../../services/provisioner/credentials/certificates/ssh-authority.js';
-import { diagnose } from '../../../../services/provisioner/diagnosis/diagnose.js';
+import { sshPublicKeyOf } from '../../../../services/provisioner/content/certificates/ssh-authority.js';
 import { sshAuthorityOf } from '../../../../services/provisioner/model/ca-approvals.js';
 import * as runIds from '../../../../services/provisioner/model/run-id.js';
+import { diagnose } from '../../../../services/provisioner/monitoring/diagnosis/diagnose.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { quietSite } from '../../../support/diagnosis.js';
 import { FakeClock } from '../../../support/fakes/fake-clock.js';

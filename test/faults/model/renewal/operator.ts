@@ -1,16 +1,16 @@
 // An operator's commands to one provisioner process, with the real planner and rollout engine.
 
-import type {
-  RolloutContext,
-  RolloutFleet,
-} from '../../../../services/provisioner/changes/rollouts/context.js';
-import { type RolloutRequest, Rollouts } from '../../../../services/provisioner/changes/rollouts/rollouts.js';
+import { ControlError } from '../../../../services/provisioner/model/control-error.js';
 import type { UpdateRequest } from '../../../../services/provisioner/model/event.js';
 import { formatFingerprint } from '../../../../services/provisioner/model/fingerprint.js';
 import type { Member } from '../../../../services/provisioner/model/member.js';
 import { rolloutCaller } from '../../../../services/provisioner/model/rollout-caller.js';
-import { ControlError } from '../../../../services/provisioner/operator/control-error.js';
 import type { PlanPage } from '../../../../services/provisioner/updates/plan/planner.js';
+import type {
+  RolloutContext,
+  RolloutFleet,
+} from '../../../../services/provisioner/updates/rollouts/context.js';
+import { type RolloutRequest, Rollouts } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
 import { raceAbort } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { productVersion } from '../../../../shared/telemetry/version.js';

@@ -2,15 +2,15 @@
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { PublishedOrigin } from '../../../../services/provisioner/changes/revisions/published-origin.js';
-import { RevisionStore } from '../../../../services/provisioner/changes/revisions/revision-store.js';
-import { loadBundle } from '../../../../services/provisioner/configuration/profiles/bundle.js';
+import { loadBundle } from '../../../../services/provisioner/content/profiles/bundle.js';
 import {
   ProfileSource,
   type ProfileSourceOptions,
-} from '../../../../services/provisioner/configuration/profiles/profile-source.js';
-import { StoredSecrets } from '../../../../services/provisioner/configuration/profiles/secrets/stored-secrets.js';
-import type { KeyedStore } from '../../../../services/provisioner/store/keyed-store.js';
+} from '../../../../services/provisioner/content/profiles/profile-source.js';
+import { StoredSecrets } from '../../../../services/provisioner/content/profiles/secrets/stored-secrets.js';
+import type { KeyedStore } from '../../../../services/provisioner/state/store/keyed-store.js';
+import { PublishedOrigin } from '../../../../services/provisioner/updates/revisions/published-origin.js';
+import { RevisionStore } from '../../../../services/provisioner/updates/revisions/revision-store.js';
 import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import type { Simulation } from '../../simulation/simulation.js';
 

@@ -2,9 +2,9 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
-import { summaryOf } from '../../../../services/provisioner/history/records/summary.js';
 import { conditionOf } from '../../../../services/provisioner/model/node-condition.js';
 import { isOpen, type NodeRecord } from '../../../../services/provisioner/model/node-record.js';
+import { summaryOf } from '../../../../services/provisioner/state/records/summary.js';
 import type { NodePlan } from '../../../../services/provisioner/updates/plan/verdict.js';
 import { reopen } from './actions.js';
 import { type DiskTruth, digestOfFiles, missedRotations, readDisk } from './disk.js';

@@ -2,9 +2,9 @@
 // more nodes change at once than the batch size.
 
 import { decodeJwt } from 'jose';
-import { absentPositions, type Rollout } from '../../../../services/provisioner/changes/rollouts/rollout.js';
 import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.js';
 import type { NodePlan } from '../../../../services/provisioner/updates/plan/verdict.js';
+import { absentPositions, type Rollout } from '../../../../services/provisioner/updates/rollouts/rollout.js';
 import type { Report } from '../../../../shared/agent/reports/report.js';
 import type { ConfigureRequest } from '../../../../shared/gen/slipway/node/v1/node.js';
 import type { SimulatedNode } from '../../simulation/node.js';

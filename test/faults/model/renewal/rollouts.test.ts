@@ -2,14 +2,14 @@
 
 import { randomUUID } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { withoutSecret } from '../../../../services/provisioner/model/fingerprint.js';
+import { isOpen } from '../../../../services/provisioner/model/node-record.js';
 import {
   absentPositions,
   isActive,
   untouchedCount,
-} from '../../../../services/provisioner/changes/rollouts/rollout.js';
-import type { RolloutRequest } from '../../../../services/provisioner/changes/rollouts/rollouts.js';
-import { withoutSecret } from '../../../../services/provisioner/model/fingerprint.js';
-import { isOpen } from '../../../../services/provisioner/model/node-record.js';
+} from '../../../../services/provisioner/updates/rollouts/rollout.js';
+import type { RolloutRequest } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
 import { newAuthority } from '../../simulation/issuer.js';
 import { readDisk } from './disk.js';
 import { paths } from './paths.js';

@@ -1,10 +1,10 @@
 // Builds the simulated site of one history, and connects its nodes to their monitors.
 
 import { expect } from 'vitest';
-import { rolloutSchema } from '../../../../services/provisioner/changes/rollouts/rollout.js';
 import type { ProvisionerConfig } from '../../../../services/provisioner/config.js';
+import { toConfigureRequest } from '../../../../services/provisioner/cycle/node-client/convert.js';
 import type { Caller, CallLimits, NodeAgent } from '../../../../services/provisioner/model/node-agent.js';
-import { toConfigureRequest } from '../../../../services/provisioner/transport/node-client/convert.js';
+import { rolloutSchema } from '../../../../services/provisioner/updates/rollouts/rollout.js';
 import type { Report } from '../../../../shared/agent/reports/report.js';
 import { sleep } from '../../../../shared/async/clock.js';
 import { Secret } from '../../../../shared/trust/secret.js';

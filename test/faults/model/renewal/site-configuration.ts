@@ -3,7 +3,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import { join } from 'node:path';
-import { ProfileSource } from '../../../../services/provisioner/configuration/profiles/profile-source.js';
+import { ProfileSource } from '../../../../services/provisioner/content/profiles/profile-source.js';
 import { loggerTo } from '../../../../shared/telemetry/logger.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { FakeClock } from '../../../support/fakes/fake-clock.js';

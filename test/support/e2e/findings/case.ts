@@ -1,6 +1,6 @@
 // Defines a situation that produces a finding, and the steps that end it.
 
-import type { FindingCode } from '../../../../services/provisioner/diagnosis/rules.js';
+import type { FindingCode } from '../../../../services/provisioner/monitoring/diagnosis/rules.js';
 import type { Scene, SceneNode } from './scene.js';
 
 export type Step = (node: SceneNode, scene: Scene) => unknown;

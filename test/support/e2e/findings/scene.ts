@@ -8,7 +8,7 @@ import { allPartitions } from '../../../../services/provisioner/model/partition.
 import {
   createRecordJournal,
   openRecordJournal,
-} from '../../../../services/provisioner/store/local/record-journal.js';
+} from '../../../../services/provisioner/state/store/local/record-journal.js';
 import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { startUiProcess, type UiProcess } from '../../../browser/ui-process.js';
 import { MovableClock } from '../../movable-clock.js';

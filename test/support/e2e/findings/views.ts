@@ -2,7 +2,7 @@
 
 import { expect } from 'vitest';
 import type { Overview } from '../../../../cli/ui/protocol.js';
-import { type FindingCode, rules } from '../../../../services/provisioner/diagnosis/rules.js';
+import { type FindingCode, rules } from '../../../../services/provisioner/monitoring/diagnosis/rules.js';
 import { collect } from '../node-keys/site.js';
 import type { Scene } from './scene.js';
 

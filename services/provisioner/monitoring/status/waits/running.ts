@@ -1,8 +1,8 @@
 // Computes the wait of a running host: for the node, the helper, a helper slot or signing credentials.
 
 import { count, joinSentences } from '../../../../../shared/text.js';
-import { colon, formatSpan } from '../../../diagnosis/format.js';
-import type { LastAttemptError, RunProgress, RunWait } from '../../../run/progress.js';
+import type { LastAttemptError, RunProgress, RunWait } from '../../../cycle/run/progress.js';
+import { colon, formatSpan } from '../../diagnosis/format.js';
 import type { Wait, WaitContext } from './wait.js';
 
 /** @param progress with times in Unix milliseconds */

@@ -1,9 +1,9 @@
 // Computes a host's waits, each with its cause and its deadline. All functions are pure.
 
 import { count } from '../../../../../shared/text.js';
-import { colon, formatSpan, formatTimestamp } from '../../../diagnosis/format.js';
 import { backoffLeftMs } from '../../../model/node-past.js';
 import type { RecordedRun } from '../../../model/node-record.js';
+import { colon, formatSpan, formatTimestamp } from '../../diagnosis/format.js';
 import { runWaits } from './running.js';
 import type { HostFacts, Wait, WaitContext } from './wait.js';
 

@@ -1,0 +1,121 @@
+// Keeps encrypted secrets in the keyed store, under the key NAME or NAME/IDENTITY. Every write increments one counter in
+// the same transaction, so a member detects any change with a single read.
+
+import { setImmediate } from 'node:timers/promises';
+import { z } from 'zod';
+import { Semaphore } from '../../../../../shared/async/semaphore.js';
+import { labelOf, type SecretAddress } from '../../../../../shared/model/secret-name.js';
+import type { Secret } from '../../../../../shared/trust/secret.js';
+import type { KeyedEntry, KeyedStore } from '../../../state/store/keyed-store.js';
+import type { SecretValue } from '../secret-values.js';
+import { SecretCipher } from './cipher.js';
+import { StoredSecrets, type StoredValue } from './stored-secrets.js';
+
+const valueSchema = z.object({
+  format: z.literal(1),
+  by: z.string(),
+  /** Unix milliseconds. */
+  at: z.number(),
+  /** See {@link SecretCipher}. The entry's key is the context. */
+  sealed: z.string(),
+});
+
+/** Null marks a value that is being deleted, because only a put can increment the counter. */
+export const storedSecretSchema = valueSchema.nullable();
+
+const space = 'secrets';
+const changeCounter = { counter: 'secret-changes', limit: Number.MAX_SAFE_INTEGER };
+const pageSize = 500;
+
+/** Methods reject with the store's error. */
+export class SecretStore {
+  readonly #store: KeyedStore;
+  readonly #cipher: SecretCipher | undefined;
+  readonly #logId: () => string;
+  readonly #reading = new Semaphore(1);
+  #last: StoredSecrets | undefined;
+
+  /** @param fileKey the content of `digest_key_file`. Without it, every value counts as missing. */
+  constructor(store: KeyedStore, fileKey: Secret | undefined, logId: () => string) {
+    this.#store = store;
+    this.#cipher = fileKey && new SecretCipher(fileKey);
+    this.#logId = logId;
+  }
+
+  get hasKey(): boolean {
+    return this.#cipher !== undefined;
+  }
+
+  /** Changes with every write. A restore turns the counter back, so the version includes the log's ID. */
+  async version(): Promise<string> {
+    return `${this.#logId()}/${await this.#store.used(changeCounter.counter)}`;
+  }
+
+  /** Returns the same object until the secrets change. */
+  read(): Promise<StoredSecrets> {
+    return this.#reading.use(async () => {
+      // A write during the listing leaves this version outdated, so the next read repeats the listing.
+      const version = await this.version();
+      if (version !== this.#last?.version) this.#last = new StoredSecrets(version, await this.#list());
+      return this.#last;
+    });
+  }
+
+  /** @throws Error if there is no key */
+  async set(address: SecretAddress, value: Secret, author: Pick<StoredValue, 'by' | 'at'>): Promise<void> {
+    if (this.#cipher === undefined) throw new Error('a secret cannot be stored without digest_key_file');
+    const key = keyOf(address);
+    await this.#put(key, { format: 1, ...author, sealed: this.#cipher.seal(value, key) });
+  }
+
+  async delete(address: SecretAddress): Promise<void> {
+    const key = keyOf(address);
+    const version = await this.#put(key, null);
+    // The deletion has taken effect, and a marker that remains is harmless.
+    await this.#store.delete(space, key, version).catch(() => {});
+  }
+
+  /** Returns the entry's new version. */
+  async #put(key: string, value: z.infer<typeof storedSecretSchema>): Promise<string> {
+    for (;;) {
+      const ifVersion = (await this.#store.get(space, key))?.version ?? null;
+      const result = await this.#store.put(space, key, value, { ifVersion, spend: changeCounter });
+      if (result.status === 'OK') return result.version;
+    }
+  }
+
+  /** Decrypts only the entries that have changed since the last read. */
+  async #list(): Promise<StoredValue[]> {
+    const values: StoredValue[] = [];
+    for (let after: string | undefined = ''; after !== undefined; await setImmediate()) {
+      const entries: KeyedEntry[] = await this.#store.list(space, after, pageSize);
+      for (const entry of entries.filter(({ value }) => value !== null)) {
+        const address = addressOf(entry.key);
+        const known = this.#last?.find(address);
+        values.push(known?.version === entry.version ? known : this.#decode(address, entry));
+      }
+      after = entries.length < pageSize ? undefined : entries.at(-1)?.key;
+    }
+    return values;
+  }
+
+  #decode(address: SecretAddress, { key, value, version }: KeyedEntry): StoredValue {
+    const { by = '', at = 0, sealed = '' } = valueSchema.safeParse(value).data ?? {};
+    const why = this.hasKey
+      ? 'was encrypted with another digest_key_file, or is damaged; restore that file, or set the secret again'
+      : 'cannot be decrypted, because provisioner.yaml has no digest_key_file';
+    const opened: SecretValue = this.#cipher?.open(sealed, key) ?? {
+      problem: `the stored value of ${labelOf(address)} ${why}`,
+    };
+    return { ...address, by, at, version, value: opened, bytes: Buffer.byteLength(sealed, 'base64') };
+  }
+}
+
+function keyOf({ name, node }: SecretAddress): string {
+  return node === undefined ? name : `${name}/${node}`;
+}
+
+function addressOf(key: string): SecretAddress {
+  const [name = '', node] = key.split('/');
+  return { name, node };
+}

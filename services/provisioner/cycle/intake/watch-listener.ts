@@ -1,0 +1,50 @@
+// Passes the discovery watches' messages to the metrics, the staleness policy, the log, the enrolment switch and the intake.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { NodeEvent } from '../../model/node-event.js';
+import { isCheckIn } from '../../model/node-event.js';
+import type { StalenessPolicy } from '../queue/staleness.js';
+import type { SightingsOptions } from '../sightings/sightings.js';
+import { watchLog } from '../sightings/watch-log.js';
+
+export interface WatchListenerOptions {
+  readonly onEvent: (event: NodeEvent) => void;
+  readonly enrolmentSwitch: { sighted(event: NodeEvent): void };
+  readonly onReadinessChange: () => void;
+  readonly meters: { sighted(type: NodeEvent['type'] | 'INVALID'): void };
+  readonly staleness: StalenessPolicy;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export function watchListener(options: WatchListenerOptions): SightingsOptions['listener'] {
+  const { onEvent, enrolmentSwitch, onReadinessChange, meters, staleness, clock, log } = options;
+  const discoveryLog = watchLog(log, clock);
+  return {
+    event: (event) => {
+      if (!isCheckIn(event)) meters.sighted(event.type);
+      enrolmentSwitch.sighted(event);
+      onEvent(event);
+    },
+    skipped: (discovery, why) => {
+      meters.sighted('INVALID');
+      discoveryLog.skipped(discovery, why);
+    },
+    synced: (discovery, intervalMs, address) => {
+      staleness.synced(address ?? discovery, intervalMs);
+      discoveryLog.synced(discovery, intervalMs, address);
+      onReadinessChange();
+    },
+    lost: (discovery, why, wasSynced, address) => {
+      staleness.lost(address ?? discovery);
+      discoveryLog.lost(discovery, why, wasSynced, address);
+      onReadinessChange();
+    },
+    removed: (discovery, address) => {
+      staleness.removed(address);
+      discoveryLog.removed(discovery, address);
+      onReadinessChange();
+    },
+  };
+}

@@ -1,0 +1,77 @@
+// Runs at most one background task for each node, outside any run, and retries it with backoff.
+
+import { type BackoffOptions, backoffMs } from '../../../../../shared/async/backoff.js';
+import { type Clock, sleep } from '../../../../../shared/async/clock.js';
+import type { Random } from '../../../../../shared/async/random.js';
+import { messageOf } from '../../../../../shared/errors.js';
+import type { Identity } from '../../../../../shared/model/identity.js';
+import { NodeCallError } from '../../../model/node-agent.js';
+import { isTransient, showsAnotherCertificate } from './retry-policy.js';
+
+/** Why an attempt failed, and whether another may succeed. */
+export interface TaskFailure {
+  readonly why: string;
+  readonly cause?: string;
+  readonly isTransient: boolean;
+}
+
+/** The work for one node, and its retry policy. */
+export interface NodeTask {
+  readonly backoff: BackoffOptions;
+  /** Checked before each attempt. If it returns false, the task ends silently. */
+  isWanted(): boolean;
+  /** Returns undefined on success. A thrown error is retried only if it is a transient call failure. */
+  attempt(signal: AbortSignal): Promise<TaskFailure | undefined>;
+  /** Checked after each transient failure, with the number of attempts so far. */
+  mayRetry(attempts: number): boolean;
+  /** Called after the last failure, unless the task was cancelled. */
+  onFailed(why: string): void;
+}
+
+/** The tasks in progress. Cancelling a task aborts the signal of its attempt. */
+export class NodeTasks {
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #inProgress = new Map<Identity, AbortController>();
+
+  constructor(clock: Clock, random: Random) {
+    this.#clock = clock;
+    this.#random = random;
+  }
+
+  /** Starts a task, and cancels the node's previous one. */
+  start(identity: Identity, task: NodeTask): void {
+    this.cancel(identity);
+    const attempts = new AbortController();
+    this.#inProgress.set(identity, attempts);
+    // The only rejection is the abort.
+    void this.#run(task, attempts.signal)
+      .catch(() => {})
+      .then(() => this.#inProgress.get(identity) === attempts && this.#inProgress.delete(identity));
+  }
+
+  cancel(identity: Identity): void {
+    this.#inProgress.get(identity)?.abort();
+  }
+
+  cancelAll(): void {
+    for (const attempts of this.#inProgress.values()) attempts.abort();
+  }
+
+  async #run(task: NodeTask, signal: AbortSignal): Promise<void> {
+    for (let attempt = 1; task.isWanted(); attempt++) {
+      const failure = await task.attempt(signal).catch(failureOf);
+      signal.throwIfAborted();
+      if (failure === undefined) return;
+      if (!failure.isTransient || !task.mayRetry(attempt)) return task.onFailed(failure.why);
+      await sleep(this.#clock, backoffMs(attempt, task.backoff, this.#random), signal);
+    }
+  }
+}
+
+function failureOf(error: unknown): TaskFailure | undefined {
+  const failure = error instanceof NodeCallError ? error.failure : undefined;
+  // The next boot reports by itself.
+  if (failure !== undefined && showsAnotherCertificate(failure)) return undefined;
+  return { why: messageOf(error), isTransient: failure !== undefined && isTransient(failure) };
+}

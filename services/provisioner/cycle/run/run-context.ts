@@ -1,0 +1,255 @@
+// Defines the settings, dependencies and state that a run's steps share, and helpers for reporting failures.
+
+import type { Clock } from '../../../../shared/async/clock.js';
+import type { Random } from '../../../../shared/async/random.js';
+import type { Identity, RunId } from '../../../../shared/model/identity.js';
+import type { Credential, CredentialId, CredentialList } from '../../../../shared/model/installation.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
+import type { TokenVerifier } from '../../../../shared/trust/token-verifier.js';
+import type { CertificateGuard } from '../../content/certificates/certificate-guard.js';
+import type { Issuer } from '../../content/certificates/issuer.js';
+import type { DenyList } from '../../content/csr/deny-list.js';
+import type { SigningSource } from '../../content/tokens/signing.js';
+import type { IssuedCertificates } from '../../model/certificate-request.js';
+import type { Deliveries, Delivery } from '../../model/delivery.js';
+import type { DeliveryMatch, NodeReport } from '../../model/delivery-match.js';
+import type { EventSink, FailedAttempt, StepName } from '../../model/event.js';
+import type { Comparison, Fingerprint } from '../../model/fingerprint.js';
+import type { Helper, HelperReply } from '../../model/helper.js';
+import type { IncompleteState } from '../../model/incomplete-run.js';
+import type { Inventory } from '../../model/inventory.js';
+import type { VerifiedJoin } from '../../model/join.js';
+import type {
+  CertificateKeys,
+  NodeAgent,
+  NodeCsr,
+  NodeDescription,
+  NodeKey,
+} from '../../model/node-agent.js';
+import type { NodeRecord } from '../../model/node-record.js';
+import type { Outcome } from '../../model/outcome.js';
+import type { RenewalSite } from '../../model/renewal-cause.js';
+import type { RunBindings } from '../../model/run-bindings.js';
+import type { VerifiedTpm } from '../../model/tpm.js';
+import type { Span } from '../../model/trace.js';
+import type { Confirmations } from '../confirmations.js';
+import type { RunCancellation } from './cancellation.js';
+import type { IssuedCredentials } from './configuration.js';
+import type { HelperBreaker } from './helper-breaker.js';
+import type { Progress } from './progress.js';
+import type { Fetched, FetchedToken, RunTask, UpdateOutcome, UpdateVerdict } from './run.js';
+import type { Session } from './session.js';
+
+/** Logs messages that are not provisioning events. A pino logger satisfies this interface. */
+export interface RunLog {
+  info(fields: RunLogFields, message: string): void;
+  warn(fields: RunLogFields, message: string): void;
+  error(fields: RunLogFields & { readonly err: unknown }, message: string): void;
+}
+
+export interface RunLogFields {
+  /** Stable snake_case name of the log line. */
+  readonly event: string;
+  readonly identity: Identity;
+  readonly run_id: RunId;
+  readonly step?: StepName;
+}
+
+export interface RunSettings {
+  readonly identifyTimeoutMs: number;
+  /** Timeout for one attempt of a call, except Identify and UpdateRelease. */
+  readonly rpcTimeoutMs: number;
+  /** Timeout for the whole run, excluding waits for a helper slot or signing credentials. */
+  readonly runTimeoutMs: number;
+  readonly restartSplayMs: number;
+  readonly keepOriginals?: boolean;
+  /** Undefined or 0 if an update needs no new connection. */
+  readonly reconnectTimeoutMs?: number;
+  readonly upgrades: UpgradeSettings;
+  readonly features: RunFeatures;
+}
+
+/** Settings that apply if features.upgrades is on. */
+export interface UpgradeSettings {
+  /** The release repository; undefined if not configured. */
+  readonly repository: string | undefined;
+  /** If true, a node is configured even if its upgrade is refused or fails. */
+  readonly optional: boolean;
+  /** Timeout for one attempt of UpdateRelease. */
+  readonly timeoutMs: number;
+}
+
+/** The features that gate steps. ed25519 needs jwt. */
+export interface RunFeatures {
+  readonly jwt: boolean;
+  readonly ed25519: boolean;
+  readonly pki: boolean;
+  readonly upgrades: boolean;
+}
+
+/** Validates nodes and signs their credentials. An optional member is set if its feature is on. */
+export interface Enrolment {
+  /** Verifies provisioning tokens. */
+  readonly tokens?: Pick<TokenVerifier, 'verify'>;
+  readonly denyList: DenyList;
+  /** Patterns for the names that a CSR may request besides its identity. Undefined allows any name. */
+  readonly allowedNames?: readonly string[] | undefined;
+  /** Undefined without TLS, because roles then do not apply. */
+  readonly certificateGuard?: CertificateGuard | undefined;
+  readonly signing?: SigningSource;
+  /** Signs the certificates that a reply requests with `issue_certificate`. */
+  readonly issuer?: Issuer | undefined;
+  /** Server token lifetime, unless the helper sets an expiry. */
+  readonly serverJwtValidityMs: number;
+}
+
+/** The checks that apply only to updates and renewals. They reject if the store fails. */
+export interface UpdateChecks {
+  /** Returns true if the rollout still runs, and the node is still in progress in it. */
+  mayBegin(rollout: string, identity: Identity): Promise<boolean>;
+  /** Compares the helper's current dry runs with the plan. */
+  recheckHelper(record: NodeRecord, fingerprint: Fingerprint): Promise<Comparison>;
+  /** Reads the store, because a process that has just started may not know yet. */
+  isEnrolmentOpen(): Promise<boolean>;
+}
+
+/** Receives each reply of a profile or the helper, before the run acts on it. */
+export interface ReplyObserver {
+  observe(run: RunContext, reply: HelperReply): void;
+}
+
+/** The services that a run uses. */
+export interface RunDependencies {
+  readonly settings: RunSettings;
+  readonly helper: Helper;
+  readonly breaker: HelperBreaker;
+  readonly enrolment: Enrolment;
+  /** Returns the site's current provisioning secrets, newest first; empty if it has none. */
+  readonly tokens: () => readonly Secret[];
+  readonly events: EventSink;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Returns 32 random bytes. */
+  readonly newNonce: () => Uint8Array;
+  readonly log: RunLog;
+  /** Returns the current interval between sightings of a live node, which discovery can change. */
+  readonly intervalMs: () => number;
+  readonly confirmations: Pick<Confirmations, 'expect' | 'runEnded'>;
+  readonly deliveries?: Deliveries;
+  readonly ignoredUpgrades?: ReplyObserver | undefined;
+  /** Returns a run of the configuration that the site last delivered to a node, from its record. */
+  readonly lastDeliveredTo?: (identity: Identity) => RunId | undefined;
+  /** Returns undefined if the site has no profiles. */
+  readonly profilesRevision?: () => string | undefined;
+  readonly updateChecks?: UpdateChecks;
+  readonly renewalSite?: () => RenewalSite;
+  readonly bindings?: RunBindings;
+  /** In a cluster, returns false if this member's lease may have expired. */
+  readonly hasLease?: () => boolean;
+}
+
+export interface RunContext extends RunDependencies {
+  readonly task: RunTask;
+  readonly agent: NodeAgent;
+  readonly session: Session;
+  readonly cancellation: RunCancellation;
+  /** Updated for status queries. */
+  readonly progress: Progress;
+  /** Node data cached for the next run of the same boot. */
+  fetched: Fetched | undefined;
+  /** The current step's span, if tracing is on. */
+  span?: Span | undefined;
+  /** From Identify. */
+  node?: NodeDescription;
+  /** From GetJwt. Like `key` and `inventory`, it may be cached from an earlier run of the same boot. */
+  token?: FetchedToken;
+  /** From GenerateEd25519Key. */
+  key?: NodeKey;
+  /** From GetInventory. */
+  inventory?: Inventory;
+  /** From GenerateCsr. */
+  csr?: NodeCsr;
+  /** From the helper. For a renewal, it is reduced to the credentials. */
+  reply?: HelperReply;
+  /** What an updated node has now, and how that relates to its stored deliveries. */
+  report?: NodeReport;
+  match?: DeliveryMatch;
+  /** The credentials for which a renewal is needed. */
+  due?: readonly Credential[];
+  /** The credentials that an update or a renewal replaces, and those that it leaves on the node. */
+  selection?: { readonly ids: readonly CredentialId[]; readonly staying: readonly Credential[] };
+  /** The configuration that an update or a renewal sends. */
+  delivery?: Delivery | undefined;
+  /** Set when the delivery is stored. */
+  credentialList?: CredentialList;
+  /** Issued once per pass through the steps. */
+  credentials?: IssuedCredentials | undefined;
+  /** From the node's binding. */
+  tpm?: VerifiedTpm | undefined;
+  join?: VerifiedJoin | undefined;
+  /** From PrepareCertificates. */
+  certificateKeys?: CertificateKeys;
+  /** Issued once per pass through the steps. */
+  certificates?: IssuedCertificates | undefined;
+  /** Hex digest of the Configure payload. */
+  configurationDigest?: string;
+  /** Set if Configure took effect or may have. */
+  configured?: IncompleteState;
+}
+
+/** How a step ended. */
+export type StepResult =
+  /** Nothing to do. */
+  | { readonly kind: 'SKIPPED' }
+  /** The step succeeded. If `outcome` is set, the run ends. */
+  | { readonly kind: 'COMPLETED'; readonly tries: number; readonly outcome?: Outcome }
+  /** The step did not succeed, and the run ends. */
+  | { readonly kind: 'ENDED'; readonly outcome: Outcome }
+  /** An update or a renewal ends without a change to the node. */
+  | { readonly kind: 'VERDICT'; readonly outcome: UpdateVerdict }
+  /** The cached node data is invalid. `outcome` applies if the run has already started over. */
+  | { readonly kind: 'START_OVER'; readonly outcome: Outcome };
+
+/** Returns undefined if the run goes on after the step. */
+export function outcomeOf(result: StepResult): UpdateOutcome | undefined {
+  return result.kind === 'SKIPPED' ? undefined : result.outcome;
+}
+
+/**
+ * Returns a value that an earlier step must have set.
+ *
+ * @throws Error if it is unset, which means that the steps are in the wrong order
+ */
+export function required<T>(value: T | undefined, name: string): T {
+  if (value === undefined) throw new Error(`${name} is not known yet`);
+  return value;
+}
+
+/** Caches node data for later runs of the same boot. */
+export function cacheFetched(run: RunContext, fetched: Omit<Fetched, 'bootId' | 'certificateSha256'>): void {
+  const { bootId } = required(run.node, 'the node');
+  const { certificateSha256 } = run.task.node;
+  run.fetched = { ...run.fetched, ...fetched, bootId, certificateSha256 };
+}
+
+/** Reports one failed attempt of a step. */
+export function reportFailedAttempt(
+  run: Pick<RunContext, 'events' | 'task' | 'session' | 'progress'>,
+  attempt: FailedAttempt,
+): void {
+  const { runId } = run.session;
+  run.progress.failed(attempt);
+  run.events.publish({ type: 'STEP_FAILED', identity: run.task.node.identity, runId, ...attempt });
+}
+
+/** Reports a step failure that is not an RPC failure, and ends the run. */
+export function failStep(
+  run: RunContext,
+  step: StepName,
+  outcome: Extract<Outcome, { kind: 'FAILED' | 'UPGRADE_FAILED' }>,
+  durationMs: number,
+): StepResult {
+  const { reason, message } = outcome;
+  reportFailedAttempt(run, { step, attempt: 1, code: '', reason, message, willRetry: false, durationMs });
+  return { kind: 'ENDED', outcome };
+}

@@ -1,0 +1,135 @@
+// Defines the interface between the fleet, which schedules runs, and a run, which executes the steps.
+
+import type { DownloadProgress } from '../../../../shared/model/agent-upgrade.js';
+import type { BootId, RunId } from '../../../../shared/model/identity.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
+import type { NodeReport } from '../../model/delivery-match.js';
+import type { StepName, UpdateRequest } from '../../model/event.js';
+import type { HelperInput, HelperReply } from '../../model/helper.js';
+import type { IncompleteState } from '../../model/incomplete-run.js';
+import type { Inventory } from '../../model/inventory.js';
+import type { IssuedCertificate } from '../../model/issued-certificate.js';
+import type { NodeKey } from '../../model/node-agent.js';
+import type { SightedNode } from '../../model/node-event.js';
+import type { NodeRecord, WaitingRenewal } from '../../model/node-record.js';
+import type { Interruption, Outcome, UpdateFailureReason } from '../../model/outcome.js';
+import type { RunProgress } from './progress.js';
+
+/** The result of GetJwt. */
+export interface FetchedToken {
+  /** Kept so that it can be verified again. */
+  readonly jwt: Secret | undefined;
+  /** For the helper. Undefined until the token or the binding has been checked. */
+  readonly claimsJson: string | undefined;
+  /** X25519 public key of the node, 32 bytes. */
+  readonly ecdhPublic: Uint8Array;
+}
+
+/** Data fetched from one boot of a node. It is cached on the host until the boot ends. */
+export interface Fetched {
+  readonly bootId: BootId;
+  /**
+   * Hash of the certificate that the node presented; empty without TLS. The boot ID is not secret, so it does
+   * not identify the boot by itself.
+   */
+  readonly certificateSha256: string;
+  readonly token?: FetchedToken;
+  /** Verified. */
+  readonly key?: NodeKey;
+  readonly inventory?: {
+    readonly value: Inventory;
+    /** Monotonic milliseconds. */
+    readonly fetchedAt: number;
+  };
+}
+
+/** The input of a run. */
+export interface RunTask {
+  readonly node: SightedNode;
+  /** Node data cached by earlier runs. */
+  readonly fetched: Fetched | undefined;
+  /** The starting versions of the node's latest consecutive upgrades, oldest first. Default none. */
+  readonly upgradedFrom?: readonly string[];
+  /** How long the host waited in the queue. Default 0. */
+  readonly queuedMs?: number;
+  /** An earlier run that configured this node but did not restart it. */
+  readonly incompleteRun?: RunId;
+  /** The node's last confirmation, for the helper. */
+  readonly previous?: HelperInput['previous'];
+  /** True if an operator allows overtaking a fence that is far ahead of the clock. */
+  readonly force?: boolean;
+  /** Set if the run changes a configured node in place. */
+  readonly update?: UpdateTask;
+}
+
+export interface UpdateTask extends Omit<UpdateRequest, 'by' | 'deadline'> {
+  /** The node's record when the attempt began. */
+  readonly record: NodeRecord;
+  /** Every attempt of an update has the same ID. */
+  readonly runId: RunId;
+  readonly kind: 'update' | 'renewal';
+}
+
+/** Why an update or a renewal sent nothing. */
+export type UpdateVerdict =
+  /** An earlier attempt has succeeded. */
+  | { readonly kind: 'INSTALLED' }
+  /** Another attempt follows when the node has its agent release. */
+  | { readonly kind: 'DOWNLOADING'; readonly progress: DownloadProgress }
+  /** If some credentials must wait, the next renewal leaves them out. */
+  | { readonly kind: 'UNCHANGED'; readonly waits?: readonly WaitingRenewal[] }
+  | { readonly kind: 'DECLINED'; readonly reason: UpdateFailureReason; readonly message: string };
+
+export type UpdateOutcome = Outcome | UpdateVerdict;
+
+export interface RunResult<End = Outcome> {
+  readonly runId: RunId;
+  readonly outcome: End;
+  /** Node data to cache for the next run of the same boot; undefined clears the cache. */
+  readonly fetched: Fetched | undefined;
+  /** Set if the run configured the node but the restart was not acknowledged. */
+  readonly incomplete?: IncompleteState | undefined;
+  /** The last step started; undefined if none was. */
+  readonly lastStep?: StepName | undefined;
+  /** Hex SHA-256 of the configuration built for the node; undefined if none was built. */
+  readonly configurationDigest?: string | undefined;
+  /** When the first credential in that configuration expires, in Unix milliseconds. */
+  readonly credentialExpiresAt?: number | undefined;
+  /** The certificates in that configuration. */
+  readonly certificates?: readonly IssuedCertificate[] | undefined;
+  /** Set if a profile replied. */
+  readonly profile?: HelperReply['profile'] | undefined;
+  /** What the node of an update or a renewal had installed, if the run got that far. */
+  readonly report?: NodeReport | undefined;
+  readonly durationMs: number;
+}
+
+/** A handle on a started run. */
+export interface RunInProgress<End = Outcome> {
+  readonly runId: RunId;
+  /** The current fence. It changes if the run overtakes another fence. */
+  readonly fence: bigint;
+  /**
+   * The boot ID that Identify returned; undefined until then. It lets the fleet recognise that a later
+   * sighting of this boot is not a new boot.
+   */
+  readonly bootId?: BootId | undefined;
+  readonly progress: RunProgress;
+  /** Resolves when the run has ended; never rejects. */
+  readonly finished: Promise<RunResult<End>>;
+  /** Stops the run, unless it is past the point of no return. Safe to call more than once. */
+  interrupt(cause: Interruption): void;
+  /**
+   * Notifies the run that its node started with this run's configuration. Past the point of no return, this
+   * ends the run. `Confirmations` checks the digest separately.
+   */
+  settle(): void;
+  /**
+   * Shortens the deadlines of a run past the point of no return, so that it attempts Restart within
+   * `graceMs`.
+   */
+  shortenDeadlines(graceMs: number): void;
+}
+
+/** Starts a run. The run publishes step events; the fleet publishes RUN_STARTED and RUN_FINISHED. */
+export type StartRun<End = Outcome> = (task: RunTask) => RunInProgress<End>;

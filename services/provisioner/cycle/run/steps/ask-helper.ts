@@ -1,0 +1,95 @@
+// HELPER step: calls the site's helper, which decides the node's configuration.
+
+import { HelperError, type HelperInput, type HelperReply, supportOf } from '../../../model/helper.js';
+import { ProfileError } from '../../../model/profile.js';
+import { deferralOf, refusalOf } from '../decision.js';
+import { cancelledByBreaker } from '../helper-breaker.js';
+import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
+import { usesNodeKey } from './enrol.js';
+
+export async function askHelper(run: RunContext, profilesOnly = false): Promise<StepResult> {
+  const { cancellation, clock, progress, breaker } = run;
+  const { runId } = run.session;
+  if (!breaker.allowsCall(runId)) return { kind: 'ENDED', outcome: cancelledByBreaker };
+  cancellation.markHelperNeeded();
+  const startedAt = clock.monotonic();
+  const aborter = new AbortController();
+  const off = cancellation.onChange(() => {
+    if (cancellation.end !== undefined) aborter.abort();
+  });
+  // Waiting for a helper slot is not the node's fault, so it does not count towards the run timeout.
+  cancellation.pauseTimeout();
+  progress.waitForHelperSlot();
+  try {
+    run.reply = await run.helper.ask(inputOf(run), aborter.signal, {
+      span: run.span,
+      profilesOnly,
+      onStart: () => {
+        cancellation.resumeTimeout();
+        progress.waitForHelper();
+      },
+    });
+  } catch (error) {
+    if (error instanceof ProfileError) {
+      const { reason, message } = error;
+      return failStep(run, 'HELPER', { kind: 'FAILED', reason, message }, clock.monotonic() - startedAt);
+    }
+    if (error instanceof HelperError) {
+      const { reason, message } = error;
+      const failure = { kind: 'FAILED', reason, message } as const;
+      failStep(run, 'HELPER', failure, clock.monotonic() - startedAt);
+      return { kind: 'ENDED', outcome: breaker.failed(runId, failure) };
+    }
+    if (cancellation.end === undefined) throw error;
+    return { kind: 'ENDED', outcome: cancellation.end };
+  } finally {
+    cancellation.resumeTimeout();
+    progress.clearWait();
+    off();
+  }
+  cancellation.markHelperDone();
+  // A profile's reply counts too, so that a failing fallback helper does not hold up the nodes that do not need it.
+  breaker.answered();
+  for (const problem of run.reply.ignored ?? []) {
+    const fields = { event: 'helper_key_ignored', identity: run.task.node.identity, run_id: runId };
+    run.log.warn(fields, `ignoring a key of the helper's reply: ${problem}`);
+  }
+  run.ignoredUpgrades?.observe(run, run.reply);
+  if (run.reply.refuse && usesNodeKey(run)) await run.bindings?.withdraw(required(run.node, 'the node'));
+  return decided(run.reply);
+}
+
+/** Returns the helper's input for the run's node. */
+export function inputOf({
+  task,
+  node,
+  csr,
+  key,
+  inventory,
+  token,
+  tpm,
+  join,
+  bindings,
+}: RunContext): HelperInput {
+  return {
+    identity: task.node.identity,
+    csr,
+    key,
+    inventory: required(inventory, 'the inventory'),
+    claimsJson: token?.claimsJson,
+    ...(bindings !== undefined && bindings.mode !== 'off' && { nodeKey: node?.nodeKey ?? null }),
+    ...(bindings?.tpms && { tpm: tpm ?? null }),
+    ...(join && { join }),
+    previous: task.previous,
+    ...supportOf(required(node, 'the node')),
+  };
+}
+
+/** `refuse` takes precedence over `defer`, and both over `shutdown`. */
+function decided(reply: HelperReply): StepResult {
+  if (reply.refuse) return { kind: 'COMPLETED', tries: 1, outcome: refusalOf(reply) };
+  const deferral = deferralOf(reply);
+  if (deferral === undefined) return { kind: 'COMPLETED', tries: 1 };
+  const cause = reply.deferralCause ?? (reply.profile ? 'PROFILE_DEFERRED' : 'HELPER_DEFERRED');
+  return { kind: 'COMPLETED', tries: 1, outcome: { kind: 'DEFERRED', cause, ...deferral } };
+}

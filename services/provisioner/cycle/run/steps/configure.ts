@@ -1,0 +1,84 @@
+// CONFIGURE step: sends the whole configuration in one call. The first attempt is the run's point of no
+// return.
+
+import { supportOf } from '../../../model/helper.js';
+import { type Caller, type CallLimits, NodeCallError } from '../../../model/node-agent.js';
+import { configurationDigestOf } from '../../node-client/convert.js';
+import { configurationFrom } from '../configuration.js';
+import { configurationRefusal } from '../decision.js';
+import { reconcileConfigure } from '../retry/reconcile.js';
+import { asCaller, callNode } from '../retry/retry-loop.js';
+import { describe } from '../retry/retry-policy.js';
+import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
+import { expiryForAgent, sentConfiguration } from '../sent-credentials.js';
+import { checkExtends, endUpdate } from './update-verdict.js';
+
+export async function configure(run: RunContext, maxAttempts: number): Promise<StepResult> {
+  const reply = required(run.reply, "the helper's reply");
+  const refusal = configurationRefusal(
+    reply,
+    supportOf(required(run.node, 'the node')),
+    run.enrolment.certificateGuard,
+  );
+  const isRenewal = run.task.update?.kind === 'renewal';
+  if (refusal !== undefined && !(isRenewal && refusal.reason === 'EMPTY_CONFIGURATION'))
+    return failStep(run, 'CONFIGURE', refusal, 0);
+  const expiresAt = expiryForAgent(run);
+  const futile = isRenewal ? checkExtends(run) : undefined;
+  if (futile !== undefined) return endUpdate(futile);
+  const mustReconnect = run.task.update?.kind === 'update' && run.node?.features.reconnectCheck === true;
+  const configuration = configurationFrom({
+    // An agent that predates these fields may hash every field that it receives.
+    validForMs:
+      run.node?.features.updates && expiresAt ? Math.max(0, expiresAt - run.clock.now()) : undefined,
+    credentialList: run.node?.features.installation ? run.credentialList : undefined,
+    masksSecrets: run.node?.features.secretValues,
+    keepOriginals: run.node?.features.originals && run.settings.keepOriginals,
+    // A helper's contract is that an omitted attribute keeps its value.
+    resetAttributes: run.node?.features.attributeResets && reply.profile !== undefined,
+    reconnectTimeoutMs: mustReconnect ? run.settings.reconnectTimeoutMs : undefined,
+    reply,
+    credentials: run.credentials,
+    certificates: run.certificates,
+    csrSslDir: run.csr?.sslDir ?? '',
+    keyDirectory: run.key?.directory ?? '',
+  });
+  const digest = configurationDigestOf(configuration);
+  run.configurationDigest = digest;
+  run.confirmations.expect({
+    node: run.task.node,
+    runId: run.session.runId,
+    configurationDigest: digest,
+    sent: sentConfiguration(run),
+  });
+  run.cancellation.passPointOfNoReturn();
+
+  const attempt = async (caller: Caller, limits: CallLimits) => {
+    const committed = await run.agent.configure(caller, configuration, limits);
+    if (committed !== digest) {
+      const message = `the node committed a different configuration than it was sent (digest ${committed})`;
+      throw new NodeCallError({ kind: 'REPLY_INVALID', message });
+    }
+  };
+  const result = await callNode(run, {
+    step: 'CONFIGURE',
+    maxAttempts,
+    timeoutMs: run.settings.rpcTimeoutMs,
+    fenced: true,
+    attempt: asCaller(run, attempt),
+    reconciler: {
+      done: undefined,
+      decide: (answer) => reconcileConfigure(answer, digest),
+      unsettled: (lost) => {
+        run.configured = 'PERHAPS_CONFIGURED';
+        return { kind: 'FAILED', reason: 'RPC_FAILED', message: describe(lost) };
+      },
+    },
+  });
+  if (result.kind === 'START_OVER') run.cancellation.revertPointOfNoReturn();
+  if (result.kind !== 'REPLY') return result;
+  run.configured = 'CONFIGURED';
+  // A slow store must not delay the restart.
+  void run.bindings?.markConfigured(required(run.node, 'the node'));
+  return { kind: 'COMPLETED', tries: result.tries };
+}

@@ -1,0 +1,25 @@
+// GET_INVENTORY step: fetches the node's facts for the helper, unless a cached inventory is still fresh.
+
+import { inventoryTtlIntervals } from '../../../model/inventory.js';
+import { asCaller, callNode } from '../retry/retry-loop.js';
+import { cacheFetched, type RunContext, type StepResult } from '../run-context.js';
+
+export async function getInventory(run: RunContext, maxAttempts: number): Promise<StepResult> {
+  const cached = run.fetched?.inventory;
+  const ttlMs = inventoryTtlIntervals * run.intervalMs();
+  if (cached !== undefined && run.clock.monotonic() - cached.fetchedAt < ttlMs) {
+    run.inventory = cached.value;
+    return { kind: 'SKIPPED' };
+  }
+  const result = await callNode(run, {
+    step: 'GET_INVENTORY',
+    maxAttempts,
+    timeoutMs: run.settings.rpcTimeoutMs,
+    fenced: true,
+    attempt: asCaller(run, (caller, limits) => run.agent.getInventory(caller, limits)),
+  });
+  if (result.kind !== 'REPLY') return result;
+  run.inventory = result.value;
+  cacheFetched(run, { inventory: { value: result.value, fetchedAt: run.clock.monotonic() } });
+  return { kind: 'COMPLETED', tries: result.tries };
+}

@@ -1,0 +1,48 @@
+// The error for a rejected or failed operator request. The API maps its kind to a gRPC status.
+
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Binding } from './binding.js';
+import { retiredMessage } from './binding.js';
+
+export type ControlErrorKind =
+  /** The host is unknown and the request has no address. */
+  | 'UNKNOWN_HOST'
+  /** Another object of the request is unknown. */
+  | 'NOT_FOUND'
+  /** The address is invalid or outside the allowed networks. */
+  | 'BAD_ADDRESS'
+  /** The request is not possible in the current state; see `reason`. */
+  | 'NOT_NOW'
+  | 'QUEUE_FULL'
+  /** The node does not respond, or the provisioner is stopping. */
+  | 'UNREACHABLE'
+  /** Another provisioner or site is working on the node. */
+  | 'CONTENDED';
+
+export interface ControlErrorOptions extends ErrorOptions {
+  /** The delay after which a retry may succeed. */
+  readonly retryAfterMs?: number | undefined;
+}
+
+/** The message is human-readable. */
+export class ControlError extends Error {
+  override readonly name = 'ControlError';
+  readonly kind: ControlErrorKind;
+  /** Stable code that clients can match on. */
+  readonly reason: string;
+  readonly retryAfterMs: number | undefined;
+
+  constructor(kind: ControlErrorKind, reason: string, message: string, options: ControlErrorOptions = {}) {
+    super(message, options);
+    this.kind = kind;
+    this.reason = reason;
+    this.retryAfterMs = options.retryAfterMs;
+  }
+}
+
+/** @throws ControlError */
+export function refuseIfRetired(identity: Identity, binding: Binding | undefined): void {
+  if (binding?.retired === undefined) return;
+  const message = `${retiredMessage(identity, binding.retired)}; to use it again, run "slipway identity forget ${identity}"`;
+  throw new ControlError('NOT_NOW', 'NODE_RETIRED', message);
+}

@@ -1,0 +1,83 @@
+// Imports a single provisioner's data_dir into a cluster's database.
+
+import { StartError } from '../../../../shared/process/start-error.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
+import { olderRolloutConverter } from './local/older-rollouts.js';
+import { type OpenOptions, openExistingStore } from './local/open.js';
+import { PauseFile } from './local/pause-file.js';
+import { type Journals, withJournals } from './local/scan-journals.js';
+import { WebhookFile } from './local/webhook-file.js';
+import { type LogStore, readBatches } from './log-store.js';
+import { DatabaseError } from './postgres/database.js';
+import { type CopiedCounts, importInto } from './postgres/import.js';
+import { openDatabase } from './postgres/open-database.js';
+import type { ImportSource, Progress, StoreBatch } from './transfer.js';
+
+export interface ImportResult extends Readonly<CopiedCounts> {
+  /** `host:port/database`. */
+  readonly database: string;
+  readonly logId: string;
+  readonly lastSequence: number;
+  readonly webhooks: number;
+  readonly paused: boolean;
+}
+
+/** @throws StartError if the log is missing, damaged or in use, or the database is unusable or not empty */
+export async function importDataDir(
+  url: Secret,
+  options: OpenOptions,
+  progress: Progress,
+): Promise<ImportResult> {
+  const { dataDir, site } = options;
+  // The open log keeps a provisioner from starting in this data_dir.
+  const log = await openExistingStore(options);
+  try {
+    const { logId, removed, last } = log;
+    const pause = await new PauseFile(dataDir).load();
+    const webhooks = await new WebhookFile(dataDir).list();
+    return await withJournals(options, progress, async (journals) => {
+      const source: ImportSource = {
+        logId,
+        webhooks,
+        batches: batchesOf(dataDir, log, journals, progress),
+        head: () => ({ removed, last, pause, positions: journals.positions }),
+      };
+      const database = await openDatabase(url, site);
+      const counts = await importInto(database, source).finally(() => database.close());
+      const paused = pause !== undefined;
+      return {
+        ...counts,
+        database: database.address,
+        logId,
+        lastSequence: last,
+        webhooks: webhooks.size,
+        paused,
+      };
+    });
+  } catch (error) {
+    if (!(error instanceof DatabaseError)) throw error;
+    throw new StartError(`the import did not finish: ${error.message}; run it again`);
+  } finally {
+    await log.close();
+  }
+}
+
+async function* batchesOf(
+  dataDir: string,
+  log: LogStore,
+  journals: Journals,
+  progress: Progress,
+): AsyncGenerator<StoreBatch> {
+  const report = progress.step('Importing the events');
+  let bytes = 0;
+  for (const events of readBatches(log, log.last)) {
+    yield { events };
+    for (const { item } of events) if (item.kind === 'EVENT') bytes += item.bytes.length;
+    report(bytes);
+  }
+  const convert = olderRolloutConverter(dataDir, log.logId);
+  for await (const { rows = [], ...rest } of journals.read(
+    progress.step('Importing the entries and records'),
+  ))
+    yield { ...rest, rows: rows.map(convert) };
+}

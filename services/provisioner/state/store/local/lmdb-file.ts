@@ -1,0 +1,105 @@
+// Opens the event log's LMDB environment, detects other processes that use it, and stores the log's origin.
+
+import type { Database, RootDatabase } from 'lmdb';
+import { tryParseJson } from '../../../../../shared/json.js';
+import { loadLmdb } from './lmdb-library.js';
+import type { LogOrigin } from './origin.js';
+import type { Extent } from './preallocator.js';
+
+/** The identity is empty for gaps. */
+export type TimelineKey = [identity: string, number: number];
+
+export interface Tables {
+  readonly root: RootDatabase<Buffer, string>;
+  /** The records of ../record.ts, by their first sequence number. */
+  readonly events: Database<Buffer, number>;
+  /** Indexes `events` by identity. */
+  readonly timelines: Database<Buffer, TimelineKey>;
+}
+
+/** The initial map size. It reserves address space, not memory, and grows if needed. */
+const mapBytes = 4 * 1024 ** 3;
+
+/** An open LMDB environment whose contents have not been validated. */
+export class LmdbFile {
+  readonly folder: string;
+  readonly root: RootDatabase<Buffer, string>;
+
+  /** @throws LmdbLoadError, or LMDB's error if the file is not an LMDB file */
+  constructor(folder: string) {
+    const { open } = loadLmdb();
+    this.folder = folder;
+    // Sync before a commit resolves, and make each explicit batch one transaction.
+    const safety = { overlappingSync: false, eventTurnBatching: false } as const;
+    this.root = open({ path: folder, noSubdir: false, encoding: 'binary', mapSize: mapBytes, ...safety });
+  }
+
+  /** Opens the event table and its per-node index, creating them if needed. */
+  tables(): Tables {
+    const events = this.root.openDB<Buffer, number>({ name: 'events', encoding: 'binary' });
+    const timelines = this.root.openDB<Buffer, TimelineKey>({ name: 'timelines', encoding: 'binary' });
+    return { root: this.root, events, timelines };
+  }
+
+  get extent(): Extent {
+    const { pageSize, lastPageNumber } = this.root.getStats() as {
+      readonly pageSize: number;
+      readonly lastPageNumber: number;
+    };
+    return { lastPage: lastPageNumber, pageBytes: pageSize };
+  }
+
+  /** True if nothing has been written to the file. */
+  get isEmpty(): boolean {
+    return this.root.getKeysCount() === 0;
+  }
+
+  /**
+   * Returns true if another live process has the file open. Registers this process as a reader first, so that of two
+   * concurrent callers at least one detects the other.
+   *
+   * This uses LMDB's reader table, whose locks the operating system releases when a process dies.
+   */
+  isOpenElsewhere(): boolean {
+    this.root.get('origin');
+    return readersOf(this.root) > 1;
+  }
+
+  /** Returns undefined if the origin is missing or is not valid JSON. */
+  readOrigin(): LogOrigin | undefined {
+    const value = this.root.get('origin');
+    if (value === undefined) return undefined;
+    return tryParseJson(value.toString()) as LogOrigin | undefined;
+  }
+
+  async writeOrigin(origin: LogOrigin): Promise<void> {
+    await committed(this.root.batch(() => this.root.put('origin', Buffer.from(JSON.stringify(origin)))));
+  }
+
+  async close(): Promise<void> {
+    await this.root.close();
+  }
+}
+
+/**
+ * Resolves when LMDB has committed a batch.
+ *
+ * @throws the underlying error, which LMDB delivers through the `commitError` promise
+ */
+export async function committed(batch: Promise<boolean>): Promise<void> {
+  try {
+    await batch;
+  } catch (error) {
+    if (error instanceof Error && 'commitError' in error) await error.commitError;
+    throw error;
+  }
+}
+
+/** Counts the file's readers in all live processes, including this one. */
+function readersOf(root: RootDatabase<Buffer, string>): number {
+  root.readerCheck();
+  return root
+    .readerList()
+    .split('\n')
+    .filter((line) => /^\s*\d/.test(line)).length;
+}

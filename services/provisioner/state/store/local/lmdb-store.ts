@@ -1,0 +1,246 @@
+// The LMDB implementation of LogStore.
+
+import type { LogItem } from '../../../model/log-reader.js';
+import { type Change, type LogStore, type NumberSpan, StoreError } from '../log-store.js';
+import {
+  firstOf,
+  gapValue,
+  type LogRecord,
+  lastOf,
+  RecordError,
+  readRecord,
+  type StoredRecord,
+} from '../record.js';
+import { describeWriteError } from './disk.js';
+import { committed, LmdbFile, type Tables, type TimelineKey } from './lmdb-file.js';
+import { Preallocator } from './preallocator.js';
+
+const present = Buffer.from([1]);
+
+export class LmdbStore implements LogStore {
+  readonly logId: string;
+  readonly #folder: string;
+  /** Undefined if the file is closed or must be reopened. */
+  #opened: { readonly file: LmdbFile; readonly tables: Tables } | undefined;
+  #removed: number;
+  #last: number;
+  readonly #preallocator: Preallocator;
+  /** True from the submission of a batch until LMDB confirms its commit. */
+  #mayBeBroken = false;
+  /**
+   * The highest sequence number that may be in the file. A commit that reported failure may still have been written.
+   */
+  #lastSubmitted: number;
+  /** True if `prepare` found the disk writable for the next write. */
+  #isPrepared = false;
+
+  /** @throws RecordError if the first or last record is invalid */
+  constructor(file: LmdbFile, logId: string) {
+    const tables = file.tables();
+    this.logId = logId;
+    this.#folder = file.folder;
+    this.#opened = { file, tables };
+    this.#preallocator = new Preallocator(file.folder);
+    this.#removed = removedIn(tables);
+    this.#last = this.#lastIn(tables);
+    this.#lastSubmitted = this.#last;
+    this.read(this.#removed + 1, 1);
+  }
+
+  /** Opens an empty log whose first event will follow the sequence number `removed`. */
+  static async startingAfter(removed: number, file: LmdbFile, logId: string): Promise<LmdbStore> {
+    await committed(file.root.batch(() => file.root.put('removed', Buffer.from(String(removed)))));
+    return new LmdbStore(file, logId);
+  }
+
+  get removed(): number {
+    return this.#removed;
+  }
+
+  get last(): number {
+    return this.#last;
+  }
+
+  read(from: number, max: number): StoredRecord[] {
+    const { events } = this.#tables;
+    const records = readRecords(events.getRange({ start: from, limit: max }));
+    if (records[0] !== undefined && firstOf(records[0].item) === from) return records;
+    const [before] = readRecords(events.getRange({ start: from, reverse: true, limit: 1 }));
+    if (before === undefined || lastOf(before.item) < from) return records;
+    return [before, ...records].slice(0, max);
+  }
+
+  record(first: number): StoredRecord | undefined {
+    const value = this.#tables.events.get(first);
+    return value && readRecord(first, value);
+  }
+
+  *numbers(identity: string, { order, from, max }: NumberSpan): Iterable<number> {
+    const reverse = order === 'NEWEST_FIRST';
+    const end: TimelineKey = [identity, reverse ? 0 : Number.MAX_SAFE_INTEGER];
+    const start: TimelineKey = [identity, from];
+    for (const { key } of this.#tables.timelines.getRange({ start, end, reverse, limit: max })) yield key[1];
+  }
+
+  async prepare(): Promise<void> {
+    this.#isPrepared = await this.#isDiskWritable();
+  }
+
+  async write(change: Change): Promise<void> {
+    const { added, removed } = change;
+    const newest = added.at(-1);
+    const isPrepared = this.#isPrepared;
+    this.#isPrepared = false;
+    try {
+      if (this.#mayBeBroken) {
+        await this.#preallocator.close();
+        await this.#reopen();
+      }
+      const { file, tables } = this.#usable;
+      const { extent } = file;
+      if (!isPrepared || !this.#preallocator.fits(extent, change))
+        await this.#preallocator.reserve(extent, change);
+      this.#mayBeBroken = true;
+      if (newest !== undefined) this.#lastSubmitted = Math.max(this.#lastSubmitted, lastOf(newest));
+      await committed(tables.root.batch(() => put(tables, added, removed)));
+      this.#mayBeBroken = false;
+    } catch (error) {
+      throw storeError(this.#folder, error);
+    }
+    this.#removed = endOf(removed) ?? this.#removed;
+    if (newest !== undefined) this.#last = lastOf(newest);
+  }
+
+  /**
+   * Reads every record and checks it against the per-node index.
+   *
+   * @throws RecordError if a record is missing or invalid
+   */
+  verify(): void {
+    const { events, timelines } = this.#tables;
+    let at = this.#removed;
+    let inTimelines = 0;
+    for (const { key, value } of events.getRange()) {
+      if (key !== at + 1) throw new RecordError(`event ${at + 1} is missing`);
+      const { item } = readRecord(key, value);
+      at = lastOf(item);
+      if (timelineOf(item) !== undefined) inTimelines += 1;
+    }
+    for (const { key } of timelines.getRange()) {
+      const sequence = Array.isArray(key) ? key[1] : 0;
+      if (sequence <= this.#removed || sequence > at)
+        throw new RecordError('the per-node index refers to an event that is not in the log');
+      inTimelines -= 1;
+    }
+    if (inTimelines !== 0) throw new RecordError('the per-node index does not match the events');
+  }
+
+  async close(): Promise<void> {
+    await this.#preallocator.close();
+    await this.#closeFile();
+  }
+
+  async #closeFile(): Promise<void> {
+    const opened = this.#opened;
+    this.#opened = undefined;
+    await opened?.file.close();
+  }
+
+  get #usable(): { readonly file: LmdbFile; readonly tables: Tables } {
+    if (this.#opened === undefined) throw new StoreError(`${this.#folder} is not open`);
+    return this.#opened;
+  }
+
+  get #tables(): Tables {
+    return this.#usable.tables;
+  }
+
+  /** Returns false without probing after a failed commit, because another process may own the file by now. */
+  async #isDiskWritable(): Promise<boolean> {
+    if (this.#mayBeBroken) return false;
+    try {
+      await this.#preallocator.reserve(this.#usable.file.extent, { added: [], removed: [] });
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  /**
+   * Reopens the file after a failed commit. Once a meta page write has failed, LMDB silently ignores further writes.
+   * A remounted disk also needs a new file handle.
+   */
+  async #reopen(): Promise<void> {
+    await this.#closeFile();
+    const file = new LmdbFile(this.#folder);
+    try {
+      if (file.isOpenElsewhere()) throw new StoreError(`${this.#folder} is open in another process`);
+      const tables = file.tables();
+      this.#assertUnchanged(tables);
+      this.#opened = { file, tables };
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
+  }
+
+  /** @throws StoreError if the file was modified or replaced externally, which would duplicate sequence numbers */
+  #assertUnchanged(tables: Tables): void {
+    const last = this.#lastIn(tables);
+    if (last >= this.#last && last <= this.#lastSubmitted) return;
+    throw new StoreError(`${this.#folder} was changed by others; restart the provisioner`);
+  }
+
+  #lastIn(tables: Tables): number {
+    const [newest] = readRecords(tables.events.getRange({ reverse: true, limit: 1 }));
+    return newest === undefined ? removedIn(tables) : lastOf(newest.item);
+  }
+}
+
+function readRecords(entries: Iterable<{ key: number; value: Buffer }>): StoredRecord[] {
+  return Array.from(entries, ({ key, value }) => readRecord(key, value));
+}
+
+function removedIn({ root }: Tables): number {
+  return Number(root.get('removed')?.toString() ?? 0);
+}
+
+function put({ root, events, timelines }: Tables, added: Change['added'], removed: Change['removed']): void {
+  for (const { item } of removed) {
+    ignore(events.remove(firstOf(item)));
+    const key = timelineOf(item);
+    if (key !== undefined) ignore(timelines.remove(key));
+  }
+  for (const record of added) {
+    ignore(events.put(firstOf(record), storedValue(record)));
+    const key = timelineOf(record);
+    if (key !== undefined) ignore(timelines.put(key, present));
+  }
+  const end = endOf(removed);
+  if (end !== undefined) ignore(root.put('removed', Buffer.from(String(end))));
+}
+
+/** Returns the record's index key, or undefined if the event is not about a single node. */
+function timelineOf(record: LogRecord | LogItem): TimelineKey | undefined {
+  if (record.kind === 'GAP') return ['', record.first];
+  const { identity } = 'header' in record ? record.header : record;
+  return identity === '' ? undefined : [identity, record.sequence];
+}
+
+function storedValue(record: LogRecord): Buffer {
+  return record.kind === 'GAP' ? gapValue(record) : record.value;
+}
+
+function endOf(records: readonly StoredRecord[]): number | undefined {
+  const newest = records.at(-1);
+  return newest && lastOf(newest.item);
+}
+
+/** The batch's promise reports the result of all its writes. */
+function ignore(_written: Promise<boolean>): void {}
+
+function storeError(folder: string, error: unknown): StoreError {
+  return error instanceof StoreError
+    ? error
+    : new StoreError(describeWriteError(folder, error), { cause: error });
+}

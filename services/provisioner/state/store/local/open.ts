@@ -1,0 +1,190 @@
+// Opens the event log in data_dir for exclusive use, creating it if needed. A corrupt log is renamed and kept, and
+// a new log replaces it. Any other failure leaves the files untouched.
+
+import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock } from '../../../../../shared/async/clock.js';
+import { messageOf } from '../../../../../shared/errors.js';
+import { StartError } from '../../../../../shared/process/start-error.js';
+import type { Logger } from '../../../../../shared/telemetry/logger.js';
+import type { LogStore } from '../log-store.js';
+import { copyIdOf } from './copy-id.js';
+import { describeWriteError, isFull, makeLockFile, tryToWrite } from './disk.js';
+import { appendMissingPages, checkFile } from './file-check.js';
+import { type HighWaterMark, readHighWaterMark } from './high-water-mark.js';
+import { inspect as inspectInChildProcess } from './inspection/inspect.js';
+import type { InspectionResult } from './inspection/result.js';
+import { LmdbFile } from './lmdb-file.js';
+import { loadLmdb } from './lmdb-library.js';
+import { LmdbStore } from './lmdb-store.js';
+import { format, isDamage, UnusableError, validateOrigin } from './origin.js';
+
+export interface OpenOptions {
+  readonly dataDir: string;
+  readonly site: string;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'warn' | 'info'>;
+  /** Verifies an existing log. Defaults to a child process, because a damaged file can crash its reader. */
+  readonly inspect?: (folder: string, site: string) => Promise<InspectionResult>;
+}
+
+/** Another process has the log open. */
+export class LogInUseError extends StartError {}
+
+/** Whether a copy of the log's folder counts as a restored backup, or as the current log. */
+type CopyPolicy = 'RESTORED' | 'CURRENT';
+
+/** Enough space for a new log and its first events. */
+export const newLogBytes = 256 * 1024;
+
+/** @throws StartError if another process has the log open, or it cannot be read or created */
+export async function openStore(options: OpenOptions): Promise<LogStore> {
+  const { dataDir, log } = options;
+  const folder = logFolderOf(dataDir);
+  try {
+    return await openIn(folder, options, 'RESTORED');
+  } catch (error) {
+    if (error instanceof StartError) throw error;
+    if (!isDamage(error)) throw openError(folder, error);
+    const aside = await quarantine(folder, options, error);
+    log.warn(
+      { event: 'event_log_quarantined', folder, aside, why: messageOf(error) },
+      'the event log is unusable and was moved; creating a new log whose sequence numbers start at 1',
+    );
+  }
+  try {
+    return await openIn(folder, options, 'RESTORED');
+  } catch (error) {
+    throw error instanceof StartError ? error : openError(folder, error);
+  }
+}
+
+export function logFolderOf(dataDir: string): string {
+  return join(dataDir, 'events');
+}
+
+/** Returns true if `dataDir` has a log folder, in whatever condition. */
+export function hasEmbeddedLog(dataDir: string): boolean {
+  return existsSync(logFolderOf(dataDir));
+}
+
+/**
+ * Opens a log that must exist. A corrupt log stays in place. A copy keeps its ID, because an import often reads one.
+ *
+ * @throws StartError
+ */
+export async function openExistingStore(options: OpenOptions): Promise<LogStore> {
+  const folder = logFolderOf(options.dataDir);
+  try {
+    const isMissing = !hasEmbeddedLog(options.dataDir) || (await checkFile(folder)).kind === 'NEW';
+    if (isMissing) throw new StartError(`${options.dataDir} has no event log; name a provisioner's data_dir`);
+    return await openIn(folder, options, 'CURRENT');
+  } catch (error) {
+    throw error instanceof StartError ? error : openError(folder, error);
+  }
+}
+
+async function openIn(folder: string, options: OpenOptions, copies: CopyPolicy): Promise<LogStore> {
+  const { site, log, inspect = inspectInChildProcess } = options;
+  // Without the library, a log can be neither created nor checked, so no file may change.
+  loadLmdb();
+  const check = await checkFile(folder);
+  await makeLockFile(folder);
+  if (check.kind === 'DAMAGED') {
+    // Never move a log that another process is writing, even if its header looks damaged.
+    const result = await inspect(folder, site).catch(() => undefined);
+    throw result?.kind === 'TAKEN' ? inUseError(folder) : new UnusableError(check.why);
+  }
+  // Probe the disk first, because a partly created file would later look damaged.
+  if (check.kind === 'NEW') await tryToWrite(folder, newLogBytes);
+  if (check.kind === 'USABLE') assertUsable(await inspect(folder, site), folder);
+  const file = new LmdbFile(folder);
+  try {
+    if (file.isOpenElsewhere()) throw inUseError(folder);
+    if (check.kind === 'USABLE') await appendMissingPages(folder, check.usedBytes);
+    if (!file.isEmpty) return await resumeLog(file, options, copies);
+    const logId = randomUUID();
+    await file.writeOrigin({ format, logId, site });
+    log.info({ event: 'event_log_created', folder, log_id: logId }, 'created a new event log');
+    return new LmdbStore(file, logId);
+  } catch (error) {
+    await file.close();
+    throw error;
+  }
+}
+
+/**
+ * Opens an existing log. A log that is behind its high-water mark, or in a copied folder, is a restored backup. It keeps
+ * its events but gets a new ID, so that subscribers can distinguish reused sequence numbers from the original ones.
+ *
+ * @throws UnusableError, or the system error if the new ID cannot be written
+ */
+async function resumeLog(
+  file: LmdbFile,
+  { dataDir, site, log }: OpenOptions,
+  copies: CopyPolicy,
+): Promise<LogStore> {
+  const store = new LmdbStore(file, validateOrigin(file.readOrigin(), site));
+  const mark = await readHighWaterMark(dataDir);
+  if (mark?.logId !== store.logId) return store;
+  const { folder } = file;
+  const isBehind = store.last < mark.last;
+  const isRestoredCopy = copies === 'RESTORED' && isCopy(folder, mark);
+  if (!isBehind && !isRestoredCopy) return store;
+  await tryToWrite(folder, newLogBytes);
+  const logId = randomUUID();
+  await file.writeOrigin({ format, logId, site });
+  log.warn(
+    { event: 'event_log_restored', folder, last: store.last, was_at: mark.last, log_id: logId },
+    isBehind
+      ? 'the event log has fallen back, as an older copy that was put back does; it goes on under a new id, and subscribers start over'
+      : 'data_dir is a copy and counts as restored; the event log continues under a new ID, and subscribers receive LOG_REPLACED',
+  );
+  return new LmdbStore(file, logId);
+}
+
+function isCopy(folder: string, mark: HighWaterMark): boolean {
+  const copyId = copyIdOf(folder);
+  if (copyId === undefined || mark.copyId === undefined) return false;
+  return copyId !== mark.copyId;
+}
+
+/** @throws UnusableError, StartError */
+function assertUsable(result: InspectionResult, folder: string): void {
+  switch (result.kind) {
+    case 'SOUND':
+      return;
+    case 'TAKEN':
+      throw inUseError(folder);
+    case 'FOREIGN':
+      throw new StartError(`the event log in ${folder} cannot be opened: ${result.why}`);
+    case 'UNUSABLE':
+      throw new UnusableError(result.why);
+  }
+}
+
+function openError(folder: string, error: unknown): StartError {
+  const full = isFull(error);
+  const why = full ? describeWriteError(folder, error) : messageOf(error);
+  const remedy = full ? 'make room' : 'fix the error';
+  return new StartError(`the event log in ${folder} cannot be opened: ${why}; ${remedy}`, { cause: error });
+}
+
+function inUseError(folder: string): StartError {
+  return new LogInUseError(`the event log in ${folder} is open in another process; stop that one first`);
+}
+
+/** Renames an unusable log's folder and returns the new path. */
+async function quarantine(folder: string, { clock }: OpenOptions, cause: unknown): Promise<string> {
+  const time = new Date(clock.now()).toISOString().replaceAll(/[:.]/g, '-');
+  const aside = `${folder}.damaged-${time}`;
+  try {
+    await rename(folder, aside);
+  } catch (error) {
+    const why = `the event log in ${folder} cannot be used: ${messageOf(cause)}`;
+    throw new StartError(`${why}; renaming it also failed: ${messageOf(error)}`, { cause: error });
+  }
+  return aside;
+}

@@ -1,0 +1,43 @@
+// Streams the keyed store and the node records of a data_dir from their journals.
+
+import { basename } from 'node:path';
+import type { Logger } from '../../../../../shared/telemetry/logger.js';
+import type { LogPosition } from '../node-record-store.js';
+import type { Progress, StoreReader } from '../transfer.js';
+import { KeyedScan } from './keyed-scan.js';
+import { RecordScan } from './record-scan.js';
+
+export interface ScanOptions {
+  readonly dataDir: string;
+  readonly log: Pick<Logger, 'warn'>;
+  /** Uses the intact lines of a damaged keyed journal, instead of failing. */
+  readonly salvages?: boolean;
+}
+
+export interface Journals {
+  /** Yields the entries, the counters and the records. */
+  readonly read: StoreReader;
+  readonly positions: ReadonlyMap<number, LogPosition>;
+}
+
+/** Checks both journals, and keeps them open for `use`. @throws StartError */
+export async function withJournals<T>(
+  { dataDir, log, salvages = false }: ScanOptions,
+  progress: Progress,
+  use: (journals: Journals) => Promise<T>,
+): Promise<T> {
+  const records = new RecordScan(dataDir);
+  const keyed = new KeyedScan(dataDir);
+  const read: StoreReader = async function* (report) {
+    const total = keyed.bytes + records.bytes;
+    yield* keyed.batches((done) => report?.(done, total));
+    yield* records.batches((done) => report?.(keyed.bytes + done, total));
+  };
+  try {
+    await records.index(log, progress.step(`Checking ${basename(records.path)}`));
+    await keyed.index({ log, salvages }, progress.step(`Checking ${basename(keyed.path)}`));
+    return await use({ read, positions: records.positions });
+  } finally {
+    await Promise.all([records.close(), keyed.close()]);
+  }
+}

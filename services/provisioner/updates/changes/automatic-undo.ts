@@ -1,0 +1,80 @@
+// Decides whether a failed change is undone without an operator.
+
+import { findCause } from '../../../../shared/model/causes.js';
+import { shortRevision } from '../../../../shared/model/profiles-revision.js';
+import { changeIdOf, type Publication } from '../revisions/revision-store.js';
+import type { Rollout } from '../rollouts/rollout.js';
+import { failureStop } from '../rollouts/transitions.js';
+import type { Change } from './change.js';
+import { type ChangeHistory, findChange } from './change-history.js';
+import type { FailedNode } from './content-results.js';
+import type { ChangeContext } from './context.js';
+import type { UndoFinder } from './undo.js';
+
+export type UndoDecision = { readonly target: Publication } | { readonly declined: string };
+
+const failureStops: readonly string[] = ['FIRST_NODE_FAILED', 'MAX_FAILURES'];
+
+/** Returns why an ended rollout starts no undo, or undefined if its failures have ended it, or would have if any node were left. */
+export function whyNotFailed({ isStopped }: Change, rollout: Rollout): string | undefined {
+  const stop = rollout.state === 'FINISHED' ? failureStop(rollout) : rollout.stop;
+  if (isStopped || stop?.reason === 'OPERATOR' || rollout.resumedBy !== '')
+    return 'an operator has stopped or resumed its rollout';
+  if (stop === undefined) return 'its failures did not reach the limit of --max-failures';
+  if (['PAUSED', 'NOT_READY'].includes(stop.reason))
+    return 'its rollout stopped because the site was paused or not ready';
+  return failureStops.includes(stop.reason)
+    ? undefined
+    : `its rollout stopped for another reason (${stop.reason})`;
+}
+
+/** Call it once the change's rollout has ended in failure. @throws the store's error */
+export async function decideUndo(
+  context: Pick<ChangeContext, 'publisher' | 'isPaused'>,
+  finder: Pick<UndoFinder, 'failedWith' | 'failedNodes' | 'hasFailed' | 'find'>,
+  history: ChangeHistory,
+  change: Change,
+): Promise<UndoDecision> {
+  const [current, replaced] = history.publications;
+  if (change.publication !== 'NEW' || change.previousRevision === '')
+    return { declined: 'it replaced no revision' };
+  if (current === undefined || changeIdOf(current) !== change.id || replaced === undefined)
+    return { declined: 'another revision has been published since' };
+  if (context.isPaused()) return { declined: 'the site is paused' };
+  const failed = await finder.failedWith(change.revision);
+  if (!failed.some((node) => provesFailure(node, change)))
+    return {
+      declined:
+        'no node has shown that the content is at fault, so the cause may be an outage or a fault of the node',
+    };
+  const earlier = `the replaced revision ${shortRevision(replaced.id)}`;
+  const earlierChange = findChange(history, changeIdOf(replaced));
+  const [failedEarlier] = await finder.failedNodes(history, earlierChange);
+  if (failedEarlier !== undefined) return { declined: `${earlier} has failed on ${failedEarlier.identity}` };
+  if (await finder.hasFailed(history, replaced)) return { declined: `${earlier} has failed too` };
+  const candidate = await context.publisher.open(replaced);
+  if (candidate === undefined) return { declined: `${earlier} does not load` };
+  const isUndoTarget = async () => {
+    const found = await finder.find(history, findChange(history, change.id));
+    return 'target' in found && found.target.id === replaced.id;
+  };
+  for (const { record, failure } of failed) {
+    const { isInstalled, isFrozen } = await candidate.planner.evaluator.content(record);
+    // A node whose agent has fallen back keeps the new files, so only the search of a manual undo can tell.
+    // A node that would be frozen again passes this check. `startChange` then refuses the undo with a clearer reason.
+    const hasWorked =
+      failure.failureCause === 'AGENT_FELL_BACK' ? await isUndoTarget() : isInstalled || isFrozen;
+    if (!hasWorked)
+      return {
+        declined: `${earlier} does not give ${record.identity} what it had; the cause may be today's secrets or facts, an earlier change or a restore`,
+      };
+  }
+  return { target: replaced };
+}
+
+function provesFailure({ failure }: FailedNode, change: Change): boolean {
+  const { reason, rollout, requestedAt = 0 } = failure;
+  const predatesChange = rollout !== change.rollout && requestedAt < change.startedAt;
+  if (predatesChange) return false;
+  return findCause(reason)?.provesFailure === true;
+}

@@ -1,0 +1,38 @@
+// Ends the backoff of a new machine whose configuration has failed, once the profiles would give it other content.
+
+import { LRUCache } from 'lru-cache';
+import type { Identity } from '../../../../shared/model/identity.js';
+import type { RecordOf } from '../../model/node-record.js';
+import type { Planner } from '../plan/planner.js';
+
+export interface BackoffRetriesOptions {
+  readonly recordOf: RecordOf;
+  readonly planner: () => Pick<Planner, 'firstConfiguration'>;
+  readonly revision: () => string;
+}
+
+export class BackoffRetries {
+  readonly #options: BackoffRetriesOptions;
+  /** By machine: the revision that has last ended its backoff. A machine that fails for another cause must back off again. */
+  readonly #retried = new LRUCache<Identity, string>({ max: 10_000 });
+
+  constructor(options: BackoffRetriesOptions) {
+    this.#options = options;
+  }
+
+  /** Returns true at most once for each revision. Never rejects. */
+  async hasNewContent(identity: Identity): Promise<boolean> {
+    const { recordOf, planner } = this.#options;
+    const record = recordOf(identity);
+    const revision = this.#options.revision();
+    if (!record?.revision || record.revision === revision || this.#retried.get(identity) === revision)
+      return false;
+    // If the store fails, the backoff runs its course.
+    const verdict = await planner()
+      .firstConfiguration(record)
+      .catch(() => undefined);
+    if (verdict === undefined || verdict.result === 'UNCHANGED') return false;
+    this.#retried.set(identity, revision);
+    return true;
+  }
+}

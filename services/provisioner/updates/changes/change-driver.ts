@@ -1,0 +1,231 @@
+// Drives one change from its publication to its result. Every step can be repeated by the member that takes over.
+
+import { randomUUID } from 'node:crypto';
+import { v7 } from 'uuid';
+import { sleep } from '../../../../shared/async/clock.js';
+import { messageOf } from '../../../../shared/errors.js';
+import { shortChange } from '../../../../shared/model/change-id.js';
+import { ControlError } from '../../model/control-error.js';
+import { isRestoredSince } from '../../model/restored.js';
+import { SelectionError } from '../../monitoring/selection/selector.js';
+import { isActive, type Rollout } from '../rollouts/rollout.js';
+import { decideUndo, whyNotFailed } from './automatic-undo.js';
+import type { Change } from './change.js';
+import { hasPublished, readChanges, resultOfRollout } from './change-history.js';
+import type { ChangeContext } from './context.js';
+import { withdrawalTo } from './publications.js';
+import { selectNodes } from './select-nodes.js';
+import { BreakageError, type ChangeRequest } from './start-change.js';
+import type { UndoFinder } from './undo.js';
+
+export interface DriverContext extends ChangeContext {
+  readonly finder: UndoFinder;
+  /** Starts and drives another change. */
+  start(request: ChangeRequest, signal: AbortSignal): Promise<void>;
+}
+
+const pollIntervalMs = 500;
+/** A repeated step can load revisions and plan the fleet. */
+const retryDelayMs = 3_000;
+/** An undo waits this long for members that do not answer or differ. It covers the lease of one that was killed. */
+const maxUndoDelayMs = 10 * 60_000;
+
+const transientReasons: readonly string[] = ['MEMBERS_LATE', 'ROLLOUTS_LIMIT'];
+
+/** Another process drives the change, or has ended it. */
+class FencedError extends Error {}
+
+export class ChangeDriver {
+  readonly #context: DriverContext;
+  readonly #id: string;
+  #isAnnounced = false;
+  /** Monotonic milliseconds. */
+  #refusedAt: number | undefined;
+
+  constructor(context: DriverContext, id: string) {
+    this.#context = context;
+    this.#id = id;
+  }
+
+  /** Resolves when the change has ended or has another driver, or when the process stops. Never rejects. */
+  async run(): Promise<void> {
+    const { rolloutSite, signal, log } = this.#context;
+    let isFailing = false;
+    while (!signal.aborted) {
+      try {
+        const hasAdvanced = await this.#step(await this.#save());
+        isFailing = false;
+        if (hasAdvanced) continue;
+      } catch (error) {
+        if (error instanceof FencedError) return;
+        const fields = { event: 'change_delayed', change: this.#id, error: messageOf(error) };
+        if (!isFailing && !signal.aborted) log.warn(fields, 'a change cannot continue now, and will retry');
+        isFailing = true;
+      }
+      await sleep(rolloutSite.clock, isFailing ? retryDelayMs : pollIntervalMs, signal).catch(() => {});
+    }
+  }
+
+  /** Returns false if the change must wait. */
+  async #step(change: Change): Promise<boolean> {
+    const { rolloutSite } = this.#context;
+    if (change.phase === 'PUBLISHING' && !(await this.#settlePublication(change))) return true;
+    const rollout = change.rollout === undefined ? undefined : await rolloutSite.store.get(change.rollout);
+    if (isRestoredSince(change.storeId, rolloutSite.storeId())) {
+      const stop = { reason: 'RESTORED', message: 'no rollout was started, because the store was restored' };
+      await this.#end(rollout ? {} : { stop, rollout: undefined });
+    } else if (change.phase === 'PUBLISHING') {
+      await this.#announce(change);
+      await this.#save((it) => ({ ...it, phase: 'SELECTING' }));
+    } else if (rollout === undefined) {
+      await (change.phase === 'SELECTING' ? this.#startRollout(change) : this.#end({}));
+    } else if (change.phase === 'SELECTING') {
+      // A request to stop that comes after this check finds the rollout itself.
+      if ((await this.#save()).isStopped) await this.#context.rollouts.stop(rollout.id, change.by);
+      await this.#save((it) => ({ ...it, phase: 'ROLLING' }));
+    } else if (isActive(rollout)) {
+      return false;
+    } else {
+      await this.#finish(change, rollout);
+    }
+    return true;
+  }
+
+  /** Returns true if the change has published. Otherwise it ensures that it never will, and deletes it. */
+  async #settlePublication(change: Change): Promise<boolean> {
+    const { revisions, store } = this.#context;
+    const history = await revisions.history();
+    if (hasPublished(change, history)) return true;
+    // The write of a member that has stalled can still arrive. A new version of the history makes it fail.
+    const mayArrive = change.publication !== 'NONE' && history.version === change.base;
+    if (mayArrive) await revisions.confirm(history, history.logId);
+    else await store.delete(change);
+    return false;
+  }
+
+  async #finish(change: Change, rollout: Rollout): Promise<void> {
+    const failed = await this.#context.results.failedIn([rollout]);
+    const result = failed.length > 0 ? 'FAILED' : resultOfRollout(rollout);
+    if (!change.options.undoOnFailure) return await this.#end({ result });
+    const why = whyNotFailed(change, rollout);
+    if (why === undefined) await this.#end({ result, undoDeclined: await this.#undo(change) });
+    else await this.#end({ result, undoDeclined: rollout.counts.FAILED > 0 ? why : undefined });
+  }
+
+  async #announce({ id, by, revision, previousRevision, commit, undo }: Change): Promise<void> {
+    const { events } = this.#context.rolloutSite;
+    if (!this.#isAnnounced) {
+      events.publish({ type: 'PROFILES_PUBLISHED', by, revision, previousRevision, commit, change: id });
+      if (undo !== undefined)
+        events.publish({
+          type: 'CHANGE_UNDONE',
+          by,
+          change: undo.of,
+          undo: id,
+          revision,
+          automatic: undo.isAutomatic,
+        });
+    }
+    this.#isAnnounced = true;
+    await this.#context.flushEvents();
+  }
+
+  async #startRollout(change: Change): Promise<void> {
+    try {
+      refuseIfStopped(change);
+      const { request, ...summary } = await selectNodes(this.#context, change);
+      const rollout = request && v7();
+      const saved = await this.#save((it) => ({ ...it, ...summary, rollout }));
+      if (request === undefined || rollout === undefined) return await this.#end({});
+      refuseIfStopped(saved);
+      await this.#context.rollouts.start({ ...request, id: rollout, change: change.id }, change.by);
+    } catch (error) {
+      if (!isFinal(error)) throw error;
+      // Nodes would keep the withdrawn content, and nobody may be there to apply again.
+      if (change.undo !== undefined && transientReasons.includes(error.reason) && this.#mayWait())
+        throw error;
+      const stop = { reason: error.reason, message: `no rollout was started: ${error.message}` };
+      await this.#end({ stop, rollout: undefined });
+    }
+  }
+
+  /** Returns why the change is not undone, if it is not. */
+  async #undo(change: Change): Promise<string | undefined> {
+    const { finder, publisher, revisions, signal } = this.#context;
+    const history = await readChanges(this.#context);
+    if (history.changes.some(({ undo }) => undo?.withdraws.includes(change.id))) return undefined;
+    const decision = await decideUndo(this.#context, finder, history, change);
+    if ('declined' in decision) return decision.declined;
+    const { target } = decision;
+    try {
+      const { id } = await publisher.propose(await revisions.read(target), signal);
+      if ((await this.#save()).isStopped) return undefined;
+      const request: ChangeRequest = {
+        id: randomUUID(),
+        by: change.by,
+        commit: target.commit,
+        undo: { of: change.id, withdraws: [change.id], isAutomatic: true },
+        candidate: publisher.candidate(id),
+        base: history.version,
+        isUndo: true,
+        allowBreaking: false,
+        scope: { filter: {}, from: '', withdrawn: withdrawalTo(history, target).revisions },
+        options: { ...change.options, force: false, undoOnFailure: false },
+      };
+      await this.#context.start(request, signal);
+      return undefined;
+    } catch (error) {
+      if (error instanceof BreakageError) return `the replaced revision would break ${error.nodes}`;
+      if (!(error instanceof ControlError) || this.#mayWait()) throw error;
+      return error.message;
+    }
+  }
+
+  /** Returns true until an undo has been refused for too long. */
+  #mayWait(): boolean {
+    const now = this.#context.rolloutSite.clock.monotonic();
+    this.#refusedAt ??= now;
+    return now - this.#refusedAt < maxUndoDelayMs;
+  }
+
+  async #end(fields: Partial<Change>): Promise<void> {
+    const { log } = this.#context;
+    const { id, result, stop, undoDeclined } = await this.#save((it) => ({
+      ...it,
+      ...fields,
+      phase: 'ENDED',
+    }));
+    const ended = { event: 'change_ended', change: id, result, reason: stop?.reason };
+    const name = `change ${shortChange(id)}`;
+    if (undoDeclined !== undefined)
+      log.warn(ended, `${name} has failed, and was not undone: ${undoDeclined}`);
+    else if (stop !== undefined) log.warn(ended, `${name} has ended: ${stop.message}`);
+    else log.info(ended, `${name} has ended`);
+  }
+
+  /** Edits the change if this process still drives it. Without an edit, it only checks that. */
+  async #save(edit = (current: Change) => current): Promise<Change> {
+    const { store, membership, signal } = this.#context;
+    const change = await store.update(this.#id, (current) => {
+      if (current.driver !== membership.self.instance || current.phase === 'ENDED') throw new FencedError();
+      // Another member may be about to take over.
+      if (!membership.hasLease) throw new Error('this member has no cluster lease');
+      signal.throwIfAborted();
+      return edit(current);
+    });
+    if (change === undefined) throw new FencedError();
+    return change;
+  }
+}
+
+function refuseIfStopped({ isStopped }: Change): void {
+  if (isStopped) throw new ControlError('NOT_NOW', 'OPERATOR', 'an operator has stopped the change');
+}
+
+/** Returns true if a retry would have the same error. */
+function isFinal(error: unknown): error is ControlError | SelectionError {
+  return (
+    error instanceof ControlError ||
+    (error instanceof SelectionError && error.reason !== 'MEMBER_UNREACHABLE')
+  );
+}

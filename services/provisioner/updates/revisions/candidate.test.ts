@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
+import { oneProfile } from '../../../../test/support/profiles.js';
+import type { ProfileHelper } from '../../content/profiles/profile-helper.js';
+import { Planner } from '../plan/planner.js';
+import { Candidate, type CandidateSite } from './candidate.js';
+
+const setWith = (content: string) =>
+  setOf({ 'profiles.yaml': oneProfile('secrets: [key]', `files: [{ path: f, content: "${content}" }]`) });
+
+test('ends a page early if its failing nodes are slow to compare, and continues with the next node', async () => {
+  const site = await assessedSite(await setWith('text'));
+  for (const name of 'abcde') await site.deliver(name);
+  let elapsedMs = 0;
+  const clock = { now: () => 0, monotonic: () => elapsedMs, setTimer: () => ({ cancel() {} }) };
+  const plannerFor: CandidateSite['plannerFor'] = (set, candidate) => {
+    // Only the comparison masks the secrets.
+    if (set.secrets.size === 0) elapsedMs += 1_200;
+    const helper = (site.options.helper as ProfileHelper).withSet(set);
+    return new Planner({ ...site.options, helper, candidate, clock });
+  };
+  const candidateSite = { planner: new Planner(site.options), profiles: site.profiles, plannerFor };
+  const set = await setWith('{{ secrets.key }}{{ facts.none }}');
+  const { planner } = new Candidate('id', {} as never, set, candidateSite as never);
+  const pageAfter = async (after: string) => {
+    const { nodes, isLast } = await site.page({ after }, planner);
+    const broken = nodes.filter(({ brokenBy }) => brokenBy === 'PROFILE_FAILED');
+    return [...[nodes, broken].map((list) => list.map(({ identity }) => identity).join('')), isLast];
+  };
+  expect(await pageAfter('')).toEqual(['ab', 'ab', false]);
+  expect(await pageAfter('b')).toEqual(['cd', 'cd', false]);
+  expect(await pageAfter('d')).toEqual(['e', 'e', true]);
+});

@@ -1,0 +1,174 @@
+// Stores the published revisions in the keyed store. A revision's chunks are written first, and one compare-and-swap of the
+// history then makes it current, so an interrupted publication changes nothing.
+
+import { randomUUID } from 'node:crypto';
+import { z } from 'zod';
+import type { Bundle } from '../../content/profiles/bundle.js';
+import { noLogId } from '../../model/restored.js';
+import { type KeyedStore, siteSpace } from '../../state/store/keyed-store.js';
+import { DamagedRevisionError, packBundle, unpackBundle } from './archive.js';
+
+const publicationSchema = z.object({
+  id: z.string(),
+  by: z.string(),
+  /** Unix milliseconds. */
+  at: z.number(),
+  /** The latest commit that was applied with these files while they were current. */
+  commit: z.string(),
+  isUndo: z.boolean(),
+  /** Counts the site's publications, from 1. */
+  sequence: z.int(),
+  /** `SEQUENCE/UUID`, in which the UUID is the ID of its change. The chunks have the keys `prefix/0`, `prefix/1` and so on. */
+  prefix: z.string(),
+  /** The size of the archive. */
+  bytes: z.int(),
+});
+
+export const historySchema = z.object({
+  format: z.literal(1),
+  /** The event log's ID when an admin last published. */
+  logId: z.string(),
+  /** Newest first. */
+  publications: z.array(publicationSchema),
+});
+
+/** Part of an archive, in base64. */
+export const chunkSchema = z.string();
+
+export type Publication = z.infer<typeof publicationSchema>;
+
+export interface History extends Omit<z.infer<typeof historySchema>, 'format'> {
+  /** The entry's version. Empty if nothing was ever published. */
+  readonly version: string;
+}
+
+const chunkSpace = 'revision-chunks';
+const historyKey = 'revisions';
+/** In base64, this fits a value of the store. */
+const chunkBytes = 180 * 1_024;
+/** The current and the previous revision are kept whatever their size. */
+const retention = { minCount: 2, maxCount: 50, maxBytes: 64 * 2 ** 20 };
+const deletionPageSize = 16;
+
+/** Methods reject with the store's error. */
+export class RevisionStore {
+  readonly #store: KeyedStore;
+
+  constructor(store: KeyedStore) {
+    this.#store = store;
+  }
+
+  /** An invalid entry counts as empty, so that an admin can publish over it. */
+  async history(): Promise<History> {
+    const entry = await this.#store.get(siteSpace, historyKey);
+    const { logId = noLogId, publications = [] } = historySchema.safeParse(entry?.value).data ?? {};
+    return { version: entry?.version ?? '', logId, publications };
+  }
+
+  /** @throws DamagedRevisionError */
+  async read({ prefix, bytes }: Publication): Promise<Bundle> {
+    const chunks: Buffer[] = [];
+    for (let index = 0; index * chunkBytes < bytes; index++) {
+      const entry = await this.#store.get(chunkSpace, `${prefix}/${index}`);
+      const text = chunkSchema.safeParse(entry?.value).data;
+      if (text === undefined) throw new DamagedRevisionError('a part of it is missing from the store');
+      chunks.push(Buffer.from(text, 'base64'));
+    }
+    return await unpackBundle(Buffer.concat(chunks));
+  }
+
+  /**
+   * Makes a revision current. Returns false, and changes nothing, if `base` is no longer the stored history.
+   *
+   * @throws the signal's reason if it is aborted while the chunks are written
+   */
+  async publish(
+    base: History,
+    bundle: Bundle,
+    {
+      change = randomUUID(),
+      ...details
+    }: Pick<Publication, 'id' | 'by' | 'at' | 'commit' | 'isUndo'> & { readonly change?: string | undefined },
+    logId: string,
+    signal?: AbortSignal,
+  ): Promise<boolean> {
+    const archive = await packBundle(bundle);
+    const sequence = (base.publications[0]?.sequence ?? 0) + 1;
+    const prefix = `${sequence}/${change}`;
+    try {
+      await this.#writeChunks(prefix, archive, signal);
+    } catch (error) {
+      // Repeated attempts must not fill the store. If this fails too, the next publication deletes the chunks.
+      await this.#deleteChunks(prefix).catch(() => {});
+      throw error;
+    }
+    const added = { ...details, sequence, prefix, bytes: archive.length };
+    return await this.#write(base, retained([added, ...base.publications]), logId);
+  }
+
+  /** Records that the current revision is still wanted under this log. Returns false if `base` is outdated. */
+  confirm(base: History, logId: string): Promise<boolean> {
+    return this.#write(base, base.publications, logId);
+  }
+
+  /** Replaces the commit of the current revision. Returns false if `base` is outdated. */
+  setCommit(base: History, commit: string): Promise<boolean> {
+    const publications = base.publications.map((each, index) => (index === 0 ? { ...each, commit } : each));
+    return this.#write(base, publications, base.logId);
+  }
+
+  /** Deletes the chunks of dropped revisions, and of publications that lost or were interrupted. */
+  async deleteUnused(): Promise<void> {
+    const { publications } = await this.history();
+    const latest = publications[0]?.sequence ?? 0;
+    let after = '';
+    for (;;) {
+      const [first] = await this.#store.list(chunkSpace, after, 1);
+      if (first === undefined) return;
+      const prefix = first.key.slice(0, first.key.lastIndexOf('/'));
+      // A publication with a later number may still be in progress.
+      const isSettled = Number.parseInt(prefix, 10) <= latest;
+      if (isSettled && !publications.some((each) => each.prefix === prefix)) await this.#deleteChunks(prefix);
+      const end = `${prefix}/~`;
+      after = end > first.key ? end : first.key;
+    }
+  }
+
+  async #writeChunks(prefix: string, archive: Buffer, signal: AbortSignal | undefined): Promise<void> {
+    for (let index = 0; index * chunkBytes < archive.length; index++) {
+      const text = archive.toString('base64', index * chunkBytes, (index + 1) * chunkBytes);
+      await this.#store.put(chunkSpace, `${prefix}/${index}`, text, { ifVersion: null });
+      signal?.throwIfAborted();
+    }
+  }
+
+  async #deleteChunks(prefix: string): Promise<void> {
+    for (;;) {
+      const page = await this.#store.list(chunkSpace, `${prefix}/`, deletionPageSize);
+      const chunks = page.filter(({ key }) => key.startsWith(`${prefix}/`));
+      if (chunks.length === 0) return;
+      await Promise.all(chunks.map(({ key, version }) => this.#store.delete(chunkSpace, key, version)));
+    }
+  }
+
+  async #write(base: History, publications: Publication[], logId: string): Promise<boolean> {
+    const value: z.infer<typeof historySchema> = { format: 1, logId, publications };
+    const { status } = await this.#store.put(siteSpace, historyKey, value, {
+      ifVersion: base.version || null,
+    });
+    return status === 'OK';
+  }
+}
+
+/** Returns the ID of the change that made a publication. */
+export function changeIdOf({ prefix }: Publication): string {
+  return prefix.slice(prefix.indexOf('/') + 1);
+}
+
+function retained(publications: readonly Publication[]): Publication[] {
+  let bytes = 0;
+  return publications.slice(0, retention.maxCount).filter((each, index) => {
+    bytes += each.bytes;
+    return index < retention.minCount || bytes <= retention.maxBytes;
+  });
+}

@@ -1,0 +1,346 @@
+// Keeps rollouts in the keyed store. Only a small head changes; the selection and older entries are immutable pages.
+
+import { LRUCache } from 'lru-cache';
+import { z } from 'zod';
+import type { KeyedEntry, KeyedStore } from '../../state/store/keyed-store.js';
+import { absencePageSchema, type Head, HeadFormat, headSchema } from './head-format.js';
+import {
+  absentPositions,
+  type Claim,
+  claimSchema,
+  type Entry,
+  entriesSchema,
+  isActive,
+  isRestored,
+  type Rollout,
+} from './rollout.js';
+import type { SelectedNode } from './transitions.js';
+
+export interface StoredClaim {
+  readonly claim: Claim;
+  readonly version: string;
+}
+
+type Store = Pick<KeyedStore, 'get' | 'list' | 'put' | 'delete'>;
+
+/** Keyed by the rollout's ID. head-format.ts defines the values. */
+const heads = 'rollouts';
+/**
+ * Has these keys, in which ID is the rollout's ID and N is the page's number:
+ *
+ * - `ID/nodes/N`: the selected names
+ * - `ID/fingerprints/N`: the plan fingerprints of those names
+ * - `ID/profiles/N`: the planned profiles of those names
+ * - `ID/entries/N`: results that are no longer in the head
+ * - `ID/absences/DIGEST`: absent nodes that do not fit in the head
+ */
+const pages = 'rollout-pages';
+/** Keyed by the node's name. Each value is a {@link Claim}. */
+const claims = 'rollout-claims';
+
+/** A page of names, or of their fingerprints or profiles. */
+export const selectionPageSchema = z.array(z.string());
+
+/** These sizes are part of the stored format. They keep each value below the store's limit. */
+const identitiesPerPage = 500;
+export const entriesPerPage = 40;
+
+/** A large site keeps as many nodes as its largest rollout has, times `ofLargest`. */
+const maxEnded = { rollouts: 100, nodes: 500_000, ofLargest: 3 };
+/** A rollout that is hidden for longer was left by a crash during its creation. */
+export const creationMs = 3_600_000;
+const maxListed = 1_000;
+
+/** Methods reject if the store fails, or if a value has an unknown format. */
+export class RolloutStore {
+  readonly #store: Store;
+  readonly #format: HeadFormat;
+  /** Decoded heads, by ID. Each read still compares the version with the store's. */
+  readonly #heads = new LRUCache<string, Head & { readonly version: string }>({ max: 300 });
+  readonly #selectionPages = new LRUCache<string, readonly string[]>({ max: 400 });
+  /** By rollout: the latest result of {@link absentNodes}. */
+  readonly #absentNodes = new LRUCache<
+    string,
+    Pick<Rollout, 'absent'> & { readonly nodes: readonly SelectedNode[] }
+  >({ max: 300 });
+
+  constructor(store: Store) {
+    this.#store = store;
+    this.#format = new HeadFormat({
+      read: (key) => this.#page(key, absencePageSchema),
+      write: (key, positions) => store.put(pages, key, positions, { ifVersion: null }),
+    });
+  }
+
+  /** Writes the head first, so that `prune` finds the pages after a crash. */
+  async create(
+    rollout: Rollout,
+    identities: readonly string[],
+    fingerprints: readonly string[] = [],
+    profiles: readonly string[] = [],
+  ): Promise<void> {
+    await this.createHidden(rollout);
+    await this.addNodes(rollout.id, 0, identities, fingerprints, profiles);
+    await this.change(rollout.id, () => rollout);
+  }
+
+  async createHidden(rollout: Rollout): Promise<void> {
+    const head = await this.#format.encode({ ...rollout, state: 'HIDDEN' });
+    await this.#store.put(heads, rollout.id, head, { ifVersion: null });
+  }
+
+  /**
+   * Stores a part of the selection. Returns false if one of its pages exists.
+   *
+   * @param offset the position of its first node, which must be the first of a page
+   */
+  async addNodes(
+    id: string,
+    offset: number,
+    identities: readonly string[],
+    fingerprints: readonly string[],
+    profiles: readonly string[] = [],
+  ): Promise<boolean> {
+    // The names come last, so that the last name shows that the part is complete.
+    for (const [kind, list] of Object.entries({ fingerprints, profiles, nodes: identities })) {
+      for (let first = 0; first < list.length; first += identitiesPerPage) {
+        const key = `${id}/${kind}/${(offset + first) / identitiesPerPage}`;
+        const page = list.slice(first, first + identitiesPerPage);
+        if ((await this.#store.put(pages, key, page, { ifVersion: null })).status !== 'OK') return false;
+      }
+    }
+    return true;
+  }
+
+  /** Returns the name before a part's offset, or undefined if it is not stored. */
+  async identityBefore(id: string, offset: number): Promise<string | undefined> {
+    const entry = await this.#store.get(pages, `${id}/nodes/${offset / identitiesPerPage - 1}`);
+    return selectionPageSchema.parse(entry?.value ?? []).at(-1);
+  }
+
+  async get(id: string): Promise<Rollout | undefined> {
+    const rollout = await this.change(id, (current) => current);
+    return rollout?.state === 'HIDDEN' ? undefined : rollout;
+  }
+
+  /** Returns the rollouts, hidden ones included, newest first. */
+  async list(): Promise<Rollout[]> {
+    const entries = await this.#store.list(heads, '', maxListed);
+    const decoded = await Promise.all(entries.map((entry) => this.#decode(entry)));
+    return decoded.flatMap((head) => head?.rollout ?? []).reverse();
+  }
+
+  /**
+   * Changes a head by compare-and-swap, and returns it. Returns undefined if there is none.
+   *
+   * @param edit is called again after a conflict. It may add up to `entriesPerPage` entries.
+   */
+  async change(id: string, edit: (current: Rollout) => Rollout): Promise<Rollout | undefined> {
+    for (;;) {
+      const entry = await this.#store.get(heads, id);
+      if (entry === undefined) return undefined;
+      const head = await this.#decode(entry);
+      if (head === undefined) throw new Error(`the rollout ${id} has an unknown format`);
+      const current = head.rollout;
+      let next = edit(current);
+      if (next === current) return current;
+      if (current.recent.length >= entriesPerPage) {
+        // These entries are committed, so every writer stores the same page, and a conflict is harmless.
+        const page = current.recent.slice(0, entriesPerPage);
+        await this.#store.put(pages, `${id}/entries/${current.pages}`, page, { ifVersion: null });
+        next = { ...next, pages: current.pages + 1, recent: next.recent.slice(entriesPerPage) };
+      }
+      const stored = await this.#format.encode(next, head);
+      if ((await this.#store.put(heads, id, stored, { ifVersion: entry.version })).status === 'OK')
+        return next;
+    }
+  }
+
+  /** Returns undefined if the head has an unknown format. */
+  async #decode({ key, value, version }: KeyedEntry): Promise<Head | undefined> {
+    const cached = this.#heads.get(key);
+    if (cached?.version === version) return cached;
+    const stored = headSchema.safeParse(value).data;
+    if (stored === undefined) return undefined;
+    const head = await this.#format.decode(stored);
+    this.#heads.set(key, { ...head, version });
+    return head;
+  }
+
+  /** Returns up to ten pages of entries from the offset. */
+  async entries(rollout: Rollout, offset: number): Promise<Entry[]> {
+    const first = Math.min(Math.floor(offset / entriesPerPage), rollout.pages);
+    const found: Entry[] = [];
+    for (let page = first; page < Math.min(first + 10, rollout.pages); page += 1)
+      found.push(...(await this.#page(`${rollout.id}/entries/${page}`, entriesSchema)));
+    return [...found, ...rollout.recent].slice(offset - first * entriesPerPage, 10 * entriesPerPage);
+  }
+
+  /** Yields the results of the nodes, newest first. A node's later result replaces its earlier one. */
+  async *latestResults(rollout: Rollout): AsyncGenerator<NonNullable<Entry['node']>> {
+    for (let page = rollout.pages; page >= 0; page -= 1) {
+      const entries =
+        page === rollout.pages
+          ? rollout.recent
+          : await this.#page(`${rollout.id}/entries/${page}`, entriesSchema);
+      yield* entries.flatMap(({ node }) => node ?? []).reverse();
+    }
+  }
+
+  /** Returns the absent nodes in order. It reads only the names that the previous call did not return. */
+  async absentNodes(rollout: Rollout): Promise<readonly SelectedNode[]> {
+    const { id, absent } = rollout;
+    const cached = this.#absentNodes.get(id);
+    if (cached !== undefined && cached.absent === absent) return cached.nodes;
+    const known = new Map<number, SelectedNode>();
+    for (const node of cached?.nodes ?? []) known.set(node.position, node);
+    const positions = absentPositions(rollout);
+    const added = positions.filter((position) => !known.has(position));
+    const identities = await this.identities(id, added);
+    for (const [index, position] of added.entries())
+      known.set(position, { position, identity: identities[index] ?? '' });
+    const nodes = positions.map((position) => known.get(position) ?? { position, identity: '' });
+    this.#absentNodes.set(id, { absent, nodes });
+    return nodes;
+  }
+
+  /** Returns the identities at these positions of the selection. */
+  identities(id: string, positions: readonly number[]): Promise<string[]> {
+    return this.#itemsAt(`${id}/nodes`, positions);
+  }
+
+  /** Like {@link identities}, but returns an empty list if the rollout has no fingerprints. */
+  fingerprints({ id, hasFingerprints }: Rollout, positions: readonly number[]): Promise<string[]> {
+    return this.#itemsAt(`${id}/fingerprints`, hasFingerprints ? positions : []);
+  }
+
+  /** Like {@link identities}, but returns an empty list if the rollout has no planned profiles. */
+  profiles({ id, hasProfiles }: Rollout, positions: readonly number[]): Promise<string[]> {
+    return this.#itemsAt(`${id}/profiles`, hasProfiles ? positions : []);
+  }
+
+  /** Returns a node's fingerprint, which can be empty, or undefined if the rollout has not selected the node. */
+  async fingerprintOf(rollout: Rollout, identity: string): Promise<string | undefined> {
+    const position = await this.positionOf(rollout, identity);
+    return position === undefined ? undefined : ((await this.fingerprints(rollout, [position]))[0] ?? '');
+  }
+
+  /** Returns undefined if the rollout has not selected the node. */
+  async positionOf(rollout: Rollout, identity: string): Promise<number | undefined> {
+    let [low, high] = [0, Math.ceil(rollout.nodes / identitiesPerPage) - 1];
+    while (low <= high) {
+      const middle = (low + high) >> 1;
+      const names = await this.#selectionPage(`${rollout.id}/nodes/${middle}`);
+      const index = names.indexOf(identity);
+      if (index >= 0) return middle * identitiesPerPage + index;
+      if (identity < (names[0] ?? '')) high = middle - 1;
+      else low = middle + 1;
+    }
+    return undefined;
+  }
+
+  /** Returns true if the node is open in a rollout that is neither stopping nor restored. */
+  async mayBegin(id: string, identity: string, storeId: string): Promise<boolean> {
+    const { claim } = (await this.claimOf(identity)) ?? {};
+    const rollout = await this.get(id);
+    if (rollout?.state !== 'RUNNING' || rollout.stop || isRestored(rollout, storeId)) return false;
+    return claim?.rollout === id && rollout.open.includes(claim.position);
+  }
+
+  async #itemsAt(prefix: string, positions: readonly number[]): Promise<string[]> {
+    const pageOf = (position: number) => Math.floor(position / identitiesPerPage);
+    const loaded = new Map<number, readonly string[]>();
+    for (const page of new Set(positions.map(pageOf)))
+      loaded.set(page, await this.#selectionPage(`${prefix}/${page}`));
+    return positions.map((position) => loaded.get(pageOf(position))?.[position % identitiesPerPage] ?? '');
+  }
+
+  async #selectionPage(key: string): Promise<readonly string[]> {
+    const page = this.#selectionPages.get(key) ?? (await this.#page(key, selectionPageSchema));
+    this.#selectionPages.set(key, page);
+    return page;
+  }
+
+  async claimOf(identity: string): Promise<StoredClaim | undefined> {
+    const entry = await this.#store.get(claims, identity);
+    return entry && { claim: claimSchema.parse(entry.value), version: entry.version };
+  }
+
+  /** Returns the claims for the updates of all rollouts but this one, by node. */
+  async otherUpdateClaims(id: string): Promise<Map<string, Claim>> {
+    const found = new Map<string, Claim>();
+    for (let after = ''; ; ) {
+      const entries = await this.#store.list(claims, after, maxListed);
+      for (const { key, value } of entries) {
+        const claim = claimSchema.safeParse(value).data;
+        if (claim?.operation === 'UPDATE' && claim.rollout !== id) found.set(key, claim);
+      }
+      if (entries.length < maxListed) return found;
+      after = entries.at(-1)?.key ?? '';
+    }
+  }
+
+  /** Returns undefined if the node's claim is no longer `previous`. */
+  async claim(
+    identity: string,
+    claim: Claim,
+    previous: StoredClaim | undefined,
+  ): Promise<StoredClaim | undefined> {
+    const result = await this.#store.put(claims, identity, claim, { ifVersion: previous?.version ?? null });
+    return result.status === 'OK' ? { claim, version: result.version } : undefined;
+  }
+
+  async release(identity: string, { version }: Pick<StoredClaim, 'version'>): Promise<void> {
+    await this.#store.delete(claims, identity, version);
+  }
+
+  /**
+   * Deletes the ended rollouts beyond the limits, oldest first, and the expired claims of ended rollouts.
+   *
+   * @param isWaiting selects the rollouts with missed updates, to which the limits apply separately
+   */
+  async prune(now: number, isWaiting: (rollout: Rollout) => boolean): Promise<void> {
+    const held = await this.#store.list(claims, '', maxListed);
+    const all = await this.list();
+    const active = new Set(all.filter(isActive).map(({ id }) => id));
+    for (const entry of held) {
+      const claim = claimSchema.safeParse(entry.value).data;
+      if (claim && claim.deadline < now && !active.has(claim.rollout)) await this.release(entry.key, entry);
+    }
+    const endOf = ({ endedAt, startedAt }: Rollout) => endedAt ?? startedAt + creationMs;
+    const ended = all.filter((rollout) => !isActive(rollout) && endOf(rollout) <= now);
+    ended.sort((a, b) => endOf(b) - endOf(a));
+    await this.#deleteExcess(ended.filter(isWaiting));
+    await this.#deleteExcess(ended.filter((rollout) => !isWaiting(rollout)));
+  }
+
+  async #deleteExcess(ended: readonly Rollout[]): Promise<void> {
+    for (const { id, state } of ended) if (state === 'HIDDEN') await this.#delete(id);
+    const listed = ended.filter(({ state }) => state !== 'HIDDEN');
+    const maxNodes = Math.max(maxEnded.nodes, ...listed.map(({ nodes }) => nodes * maxEnded.ofLargest));
+    let nodes = 0;
+    for (const [index, rollout] of listed.entries()) {
+      nodes += rollout.nodes;
+      if (index >= maxEnded.rollouts || nodes > maxNodes) await this.#delete(rollout.id);
+    }
+  }
+
+  async #delete(id: string): Promise<void> {
+    const hidden = await this.change(id, (it) => (isActive(it) ? it : { ...it, state: 'HIDDEN' }));
+    if (hidden?.state !== 'HIDDEN') return;
+    this.#absentNodes.delete(id);
+    for (;;) {
+      const own = (await this.#store.list(pages, id, 20)).filter(({ key }) => key.startsWith(id));
+      if (own.length === 0) break;
+      await Promise.all(own.map(({ key, version }) => this.#store.delete(pages, key, version)));
+    }
+    const head = await this.#store.get(heads, id);
+    if (head !== undefined) await this.#store.delete(heads, id, head.version);
+  }
+
+  async #page<T>(key: string, schema: z.ZodType<T>): Promise<T> {
+    const entry = await this.#store.get(pages, key);
+    if (entry === undefined) throw new Error(`the page ${key} is missing`);
+    return schema.parse(entry.value);
+  }
+}
