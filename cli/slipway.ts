@@ -23,9 +23,9 @@ import { explainUnmounted, pathArguments, refuseTemporaryPaths } from './unmount
  * @param args the arguments after the program name
  */
 export async function runSlipway(args: readonly string[], terminal: Terminal): Promise<number> {
-  const reminder = contextReminder(args, terminal);
-  const exitCode = await runCommand(args, reminder?.terminal ?? terminal);
-  reminder?.finish();
+  const reminder = contextReminder(args, terminal.env);
+  const exitCode = await runCommand(args, terminal);
+  if (reminder !== undefined) terminal.err(`${reminder}\n`);
   return exitCode;
 }
 

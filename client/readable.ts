@@ -1,20 +1,13 @@
 // Converts between the wire types and the types in shared/gen/readable. Those have enum names instead of numbers,
 // numbers instead of bigints, durations in milliseconds, and the cases of a oneof as plain fields.
 
-import { createFileRegistry, type DescField, type DescMessage, type FileRegistry } from '@bufbuild/protobuf';
+import type { DescField, DescMessage } from '@bufbuild/protobuf';
 import { suggestion } from '../shared/config/nearest.js';
 import type { Duration } from '../shared/gen/google/protobuf/duration.js';
-import { descriptorSet } from '../shared/grpc/descriptors.js';
+import { descriptors } from '../shared/grpc/descriptors.js';
 import { SlipwayError } from './slipway-error.js';
 
 type Fields = Record<string, unknown>;
-
-let registry: FileRegistry | undefined;
-
-function descriptors(): FileRegistry {
-  registry ??= createFileRegistry(descriptorSet());
-  return registry;
-}
 
 /** @param name a message in the package slipway.provisioner.v1 */
 export function readableMessage<T>(name: string, message: object): T {

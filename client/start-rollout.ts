@@ -4,11 +4,8 @@ import type {
   StartRolloutRequest,
   UploadRolloutRequest,
 } from '../shared/gen/slipway/provisioner/v1/rollouts.js';
-import {
-  maxRolloutRequestBytes,
-  nodesPerPart,
-  olderMaxRolloutNodes,
-} from '../shared/model/rollout-limits.js';
+import { maxRolloutRequestBytes, nodesPerPart } from '../shared/model/rollout-limits.js';
+import { olderMaxRolloutNodes } from './compat/rollout-size.js';
 
 interface RolloutCalls<Rollout> {
   startRollout(request: StartRolloutRequest): Promise<{ readonly rollout?: Rollout }>;

@@ -8,28 +8,11 @@ import {
   type ProvisioningEventServiceService,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../shared/grpc/errors.js';
+import { eventTypesFor } from '../../shared/model/event-types.js';
 import { CommandError } from '../command-error.js';
 import type { Connection } from './connect.js';
 
-const types = [
-  EventType.OPERATOR_COMMAND,
-  EventType.ROLLOUT_COMMAND,
-  EventType.UPDATE_STARTED,
-  EventType.BINDING_CHANGED,
-  EventType.ENROLMENT_OPENED,
-  EventType.OPERATOR_REVOKED,
-  EventType.PROFILES_PUBLISHED,
-  EventType.CHANGE_UNDONE,
-  EventType.SECRET_SET,
-  EventType.SECRET_DELETED,
-  EventType.TOKEN_ISSUED,
-  EventType.TOKEN_REVOKED,
-  EventType.HOOK_OUTPUT_REQUEST,
-  EventType.WEBHOOK_SKIPPED,
-  EventType.STORE_EXPORTED,
-  EventType.PAUSED,
-  EventType.RESUMED,
-];
+const types = eventTypesFor('audit').map((name) => EventType[name]);
 
 /** Renewals and nodes' own enrolments share their types with operators' actions, but name no operator. */
 export function isOperatorAction({ details }: Event): boolean {

@@ -1,6 +1,6 @@
 // Reads all pages of a plan.
 
-import { ignoredFields } from '../../client/ignored-filter.js';
+import { ignoredFields } from '../../client/compat/ignored-filter.js';
 import { pageSize, pagesOf } from '../../client/pages.js';
 import {
   FleetServiceService,

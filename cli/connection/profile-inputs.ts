@@ -1,6 +1,6 @@
 // Reads the stored inputs with which a command evaluates profiles for the fleet.
 
-import { ignoredFields } from '../../client/ignored-filter.js';
+import { ignoredFields } from '../../client/compat/ignored-filter.js';
 import { pageSize, pagesOf } from '../../client/pages.js';
 import type { NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import {

@@ -1,6 +1,6 @@
 // Reads node records page by page, and their totals and health.
 
-import { ignoredFilter, ignoredOrder } from '../../client/ignored-filter.js';
+import { ignoredFilter, ignoredOrder } from '../../client/compat/ignored-filter.js';
 import { pageSize } from '../../client/pages.js';
 import type {
   FleetServiceService,

@@ -2,8 +2,8 @@
 
 import { pageSize, pagesOf } from '../../client/pages.js';
 import { TokenServiceService, type TokenSummary } from '../../shared/gen/slipway/provisioner/v1/tokens.js';
+import { newerService } from './compat/newer-service.js';
 import type { Connection } from './connect.js';
-import { newerService } from './newer-service.js';
 
 export type TokenConnection = Connection<typeof TokenServiceService>;
 

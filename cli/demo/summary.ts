@@ -40,8 +40,8 @@ export function summaryLines({ nodes, progress, seconds, endedEarly }: DemoResul
 function failureExamples(log: string): Map<string, string> {
   const examples = new Map<string, string>();
   for (const line of log.split('\n')) {
-    if (!line.includes('"outcome":"FAILED"')) continue;
-    const { reason, identity, message } = parseLine(line);
+    const { outcome, reason, identity, message } = parseLine(line);
+    if (outcome !== 'FAILED') continue;
     examples.set(String(reason), `${printable(String(identity))}: ${summariseLines(String(message))}`);
   }
   return examples;

@@ -2,6 +2,7 @@
 // confirmation.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { olderMaxRolloutNodes, rolloutSizeProblem } from '../../client/compat/rollout-size.js';
 import { pageSize } from '../../client/pages.js';
 import { startRollout } from '../../client/start-rollout.js';
 import { durationMs } from '../../shared/config/durations.js';
@@ -10,13 +11,7 @@ import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisi
 import { Rollout, RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { toDuration } from '../../shared/grpc/time.js';
 import { parseIdentity } from '../../shared/model/identity.js';
-import {
-  type BatchSize,
-  maxBatchSize,
-  nodesAtOnce,
-  olderMaxRolloutNodes,
-  rolloutSizeProblem,
-} from '../../shared/model/rollout-limits.js';
+import { type BatchSize, maxBatchSize, nodesAtOnce } from '../../shared/model/rollout-limits.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../command-error.js';

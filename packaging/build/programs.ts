@@ -21,8 +21,8 @@ const bundles: Readonly<Record<string, Bundle>> = {
   provisioner: service('provisioner'),
   agent: service('agent'),
   'mock-node': service('mock-node'),
-  'log-inspection': { entryPoints: { main: 'services/provisioner/store/local/inspection/main' } },
-  spawner: { entryPoints: { main: 'services/provisioner/configuration/helper/spawner/main' } },
+  'log-inspection': { entryPoints: { main: 'services/provisioner/state/store/local/inspection/main' } },
+  spawner: { entryPoints: { main: 'services/provisioner/content/helper/spawner/main' } },
   'follow-launcher': { entryPoints: { main: 'cli/demo/launch/follow-launcher' } },
   facts: { entryPoints: { main: 'services/agent/platform/collect-facts' } },
   // The images have no compiled modules, so they offer this as the package's client.

@@ -1,13 +1,12 @@
 // Starts the provisioner's storage and listeners, and shuts them down in order.
 
 import { randomUUID } from 'node:crypto';
-import { setMaxListeners } from 'node:events';
 import { systemClock } from '../../shared/async/clock.js';
 import { systemRandom } from '../../shared/async/random.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 import type { App } from '../../shared/process/run-process.js';
-import { ShutdownPhases } from '../../shared/process/shutdown.js';
+import { ShutdownPhases, sharedAbortController } from '../../shared/process/shutdown.js';
 import { refusalService } from '../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
@@ -87,8 +86,9 @@ export async function createApp(
   const stores = await waitForDatabase(() => openStores(config, context), config, context);
   const eventLog = stores.events;
   const logId = () => eventLog.status.logId;
+  const revisions = new RevisionStore(stores.keyed);
   const published = config.publish
-    ? await openPublishedProfiles(config, { keyedStore: stores.keyed, logId, clock, log })
+    ? await openPublishedProfiles(config, { keyedStore: stores.keyed, revisions, logId, clock, log })
     : undefined;
   const profiles = published?.profiles ?? profileFiles;
   const events = provisioningEventService({ events: eventLog, clock, log });
@@ -132,7 +132,7 @@ export async function createApp(
     withinMs: config.backup_within,
     store: storeProbe.keyed,
     bindings: () => provisioner.nodeKeys.bindings.all.values(),
-    revisions: new RevisionStore(stores.keyed),
+    revisions,
     secrets: published?.secrets,
     clock,
   });
@@ -177,15 +177,15 @@ export async function createApp(
     overrides,
   );
 
-  const stopping = new AbortController();
-  // Each background loop has one listener, so many listeners are not a leak.
-  setMaxListeners(0, stopping.signal);
+  const stopping = sharedAbortController();
+  let haveRunsEnded = false;
   const phases = new ShutdownPhases(clock)
     .add('changes', () => publishing?.changes.close())
     .add('rollouts', () => rollouts?.close())
-    .add('runs', (leftMs) => {
+    .add('runs', async (leftMs) => {
       membership.beginLeaving();
-      return provisioner.stopRuns(leftMs * runsShare);
+      await provisioner.stopRuns(leftMs * runsShare);
+      haveRunsEnded = true;
     })
     .add('webhooks', () => webhooks.close())
     .add('partitions', () => membership.leave())
@@ -204,9 +204,21 @@ export async function createApp(
     .add('credentials', () => trust.close())
     .add('event log', () => stores.close())
     .add('traces', () => tracer?.close());
+  let exitCode = 0;
   const stop = async () => {
     stopping.abort();
+    const lostBefore = eventLog.status.lost;
     await phases.run(config.shutdown_grace, log);
+    // A run that outlasts its phase cannot publish its result. Unwritten node records do not fail the stop, because
+    // their next owner replays the events.
+    const { lost, uncommittedBytes } = eventLog.status;
+    const hasLostEvents = !haveRunsEnded || lost > lostBefore || uncommittedBytes > 0;
+    if (!hasLostEvents && !membership.isHandoverPending) return;
+    exitCode = 1;
+    log.error(
+      { event: 'stop_incomplete', events_lost: hasLostEvents, handed_over: !membership.isHandoverPending },
+      'the stop lost events, or did not hand over the nodes; check the store and shutdown_grace',
+    );
   };
 
   try {
@@ -373,5 +385,13 @@ export async function createApp(
     api: server.address,
     ...(monitor !== undefined && { monitor: monitor.address }),
   };
-  return { addresses, metrics, stop, [Symbol.asyncDispose]: stop };
+  return {
+    addresses,
+    metrics,
+    stop,
+    get exitCode() {
+      return exitCode;
+    },
+    [Symbol.asyncDispose]: stop,
+  };
 }

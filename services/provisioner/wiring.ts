@@ -2,13 +2,14 @@
 // app.ts adds storage, listeners and shutdown; the fault simulation calls it with overrides.
 
 import type { Identity } from '../../shared/model/identity.js';
+import { sharedAbortController } from '../../shared/process/shutdown.js';
 import type { Readiness } from '../../shared/telemetry/monitor.js';
 import type { MemberWork } from './cluster/membership.js';
-import { type FleetWork, soleWork } from './cluster/partition-work.js';
+import { type PartitionWork, soleWork } from './cluster/partition-work.js';
 import type { ProvisionerConfig } from './config.js';
 import type { PresenceProbe } from './cycle/node-client/presence.js';
 import type { OperatorPause } from './cycle/queue/pause.js';
-import type { Fleet } from './cycle/queue/scheduler.js';
+import type { Scheduler } from './cycle/queue/scheduler.js';
 import type { DiscoveryCas } from './cycle/sightings/discovery-cas.js';
 import type { SiteRefusals } from './cycle/sightings/site-refusals.js';
 import type { BindingCommands } from './identity/bindings/commands.js';
@@ -31,7 +32,7 @@ import { createCredentialLists } from './startup/wiring/credential-lists.js';
 import { createStatus } from './startup/wiring/monitoring.js';
 import { createBindingWork, createControl, createEphemeralNames } from './startup/wiring/operator.js';
 import { createPlanners, type Planners } from './startup/wiring/plan.js';
-import { createFleet, createIntake, createPause, createWork } from './startup/wiring/queue.js';
+import { createIntake, createPause, createScheduler, createWork } from './startup/wiring/queue.js';
 import { createRuns } from './startup/wiring/run.js';
 import { createNetwork } from './startup/wiring/transport.js';
 import {
@@ -101,16 +102,20 @@ export function createProvisioner(
   dependencies: Dependencies,
   overrides: Overrides = {},
 ): Provisioner {
-  const base = createBase(config, dependencies, overrides);
-  const { events, records, meters, metrics, clock, log, eventLog, onReadinessChange } = base;
-  const later: Later = () => ({ fleet, work, planner, nodes });
+  const runsStopped = sharedAbortController();
+  const closed = sharedAbortController();
+  const signals = { runsStopped: runsStopped.signal, closed: closed.signal };
+  const base = createBase(config, dependencies, overrides, signals);
+  const { records, meters, metrics, eventLog, onReadinessChange, runtime } = base;
+  const { events, log } = runtime;
+  const later: Later = () => ({ scheduler, work, planner, nodes });
   const network = createNetwork(base, later, (event) => {
     if (!isCheckIn(event)) overview.recordNodeEvent(event.type);
     ephemeralNames.observe(event);
     (work ?? intake).handle(event);
   });
   const runs = createRuns(base, network, later);
-  const fleet: Fleet = createFleet(base, network, runs, later);
+  const scheduler: Scheduler = createScheduler(base, network, runs, later);
   const isPaused = () => pause.record !== undefined;
   const pending = createPendingUpdates(base);
   const results = createContentResults(base, later);
@@ -124,8 +129,9 @@ export function createProvisioner(
     () => assessor,
     recount,
   );
-  const health = new HealthCache({ records, site, clock });
+  const health = new HealthCache({ ...runtime, records, site });
   const nodes: NodeSelector = new NodeSelector({
+    ...runtime,
     records,
     site,
     profiles: base.profiles,
@@ -133,36 +139,40 @@ export function createProvisioner(
     assessor: () => assessor,
     surveyPeers: base.surveyPeers,
     logPosition: () => base.recordedEvents.position(),
-    clock,
   });
   const planners: Planners = createPlanners(base, network, runs, nodes, site);
   const { planner, plannerFor } = planners;
-  const { tracker, inspector, assessor } = createTracking(base, network, runs, planners, recount);
+  const { tracker, assessor } = createTracking(base, network, runs, planners, recount);
   const caApproval = createCaApproval(base);
   const updater = createUpdater(base, network, runs, { tracker, planner, caApproval, pending }, isPaused);
-  const pause: OperatorPause = createPause(base, network, fleet, updater);
+  const pause: OperatorPause = createPause(base, network, scheduler, updater);
   const { nodeKeys } = network;
-  const { adoption, readmission, bindingCommands } = createBindingWork(base, network, runs, fleet, isPaused);
-  const ephemeralNames = createEphemeralNames(base, network, runs, fleet, isPaused);
+  const { adoption, readmission, bindingCommands } = createBindingWork(
+    base,
+    network,
+    runs,
+    scheduler,
+    isPaused,
+  );
+  const ephemeralNames = createEphemeralNames(base, network, runs, scheduler, isPaused);
   const caDistribution = createCaDistribution(base, network, isPaused);
-  const { intake, reports } = createIntake(base, network, runs, fleet, readmission, [
+  const intake = createIntake(base, network, runs, scheduler, readmission, [
     adoption,
     caDistribution,
     updater,
     ephemeralNames,
   ]);
-  let stopping = false;
-  const nodeMetrics = createNodeMetrics({ metrics, health, clock, log });
+  const nodeMetrics = createNodeMetrics({ ...runtime, metrics, health });
   const { overview, readiness } = createStatus(
     base,
     network,
     runs,
-    fleet,
+    scheduler,
     pause,
     nodeMetrics,
-    () => stopping,
+    () => runsStopped.signal.aborted,
   );
-  const control = createControl(base, network, runs, fleet, overview);
+  const control = createControl(base, network, runs, scheduler, overview);
   const load = async (partitions: readonly number[]) => {
     // The records come first, because their replay must read the log before retention shortens it.
     const restored = await records.restore(partitions);
@@ -181,9 +191,9 @@ export function createProvisioner(
     return restored;
   };
   const restore = (partitions: readonly number[]) => assessor.takeOver(load(partitions));
-  const parts = { fleet, intake, updater, pause, restore };
-  const work: FleetWork | undefined = createWork(base, network, runs, parts);
-  const announcer = new Announcer({ records, owns: runs.owns, events, eventLog, clock });
+  const parts = { scheduler, intake, updater, pause, restore };
+  const work: PartitionWork | undefined = createWork(base, network, runs, parts);
+  const announcer = new Announcer({ ...runtime, records, owns: runs.owns, eventLog });
   // The records come first, because the other sinks and the publisher read them.
   for (const sink of [
     records,
@@ -228,21 +238,16 @@ export function createProvisioner(
       if (nodeKeys.mode !== 'off') ephemeralNames.start();
       network.sightings.start();
       caDistribution.start();
-      void caApproval.start();
+      caApproval.start();
       assessor.start();
     },
     stopRuns: async (graceMs) => {
-      stopping = true;
+      runsStopped.abort();
       onReadinessChange();
-      intake.stop();
-      runs.targetChecks.close();
-      for (const each of [tracker, inspector, assessor, caApproval, ephemeralNames, readmission])
-        each.close();
-      await Promise.all([fleet.stop(graceMs), updater.stop(graceMs)]);
+      await Promise.all([scheduler.stop(graceMs), updater.stop(graceMs)]);
     },
     close: async () => {
-      for (const each of [reports, adoption, caDistribution, nodeKeys, runs.confirmations]) each.close();
-      for (const each of [network.refusals, pause, network.tunnels, nodeMetrics, announcer]) each.close();
+      closed.abort();
       await Promise.all([network.sightings.stop(), runs.siteHelper?.close()]);
     },
   };

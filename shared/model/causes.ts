@@ -16,8 +16,15 @@ export interface Cause {
   /** The party or dependency for which the deferred run waits. */
   readonly deferredBy?: 'SOURCE' | 'NODE' | 'ENROLMENT' | 'SIGNER' | 'DOWNLOAD';
   /**
-   * The effect of such an update on its rollout, which by default counts the failure towards its limit and attributes it to the
-   * content. COUNT does only the first, and EXEMPT neither. STOP leaves the node untouched, and SKIP gives it the result SKIPPED.
+   * The effect of such a failed update on its rollout. By default, as for a failed hook, the failure counts towards the rollout's
+   * limit, and also shows that the content is at fault.
+   *
+   * - COUNT: it counts towards the limit, but says nothing about the content.
+   * - EXEMPT: the node fails, but that neither counts nor says anything about the content.
+   * - RETRY: the rollout tries the node again, and records the failure if the retries fail too.
+   * - RETRY_THEN_STOP: the rollout tries the node again, and acts as for STOP if that fails too.
+   * - STOP: the rollout stops, and leaves the node untouched.
+   * - SKIP: the node gets the result SKIPPED.
    */
   readonly rollout?: 'COUNT' | 'EXEMPT' | 'RETRY' | 'RETRY_THEN_STOP' | 'STOP' | 'SKIP';
   /** WHOLE_NODE: the renewal of any credential would have failed. ON_NODE: the agent requests none for a while. */

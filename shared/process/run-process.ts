@@ -34,8 +34,8 @@ const startGraceMs = 5000;
 
 /**
  * Runs the app until SIGTERM or SIGINT, then stops it and exits. A second signal or an uncaught error exits
- * immediately. The exit code is 0 for a clean stop; 1 for a crash, failed start or second signal; and 2 for
- * invalid configuration. A reload signal reopens the log file and reloads the app.
+ * immediately. The exit code is 0 for a clean stop; 1 for a crash, a failed start or stop, or a second signal; and 2
+ * for invalid configuration. A reload signal reopens the log file and reloads the app.
  */
 export async function runProcess(options: ProcessOptions, process: NodeJS.Process): Promise<void> {
   const { log } = options;

@@ -38,7 +38,7 @@ export interface Service<Config> {
 
 /**
  * Runs a service until a stop signal arrives, then exits. The exit code is 0 for a clean stop, 1 for a crash or
- * failed start, and 2 for an invalid configuration or command line.
+ * a failed start or stop, and 2 for an invalid configuration or command line.
  */
 export async function runService<Config extends ProcessConfig>(
   service: Service<Config>,

@@ -1,5 +1,6 @@
 // Graceful shutdown as a sequence of named phases that share one grace period.
 
+import { setMaxListeners } from 'node:events';
 import { type Clock, systemClock } from '../async/clock.js';
 import type { Logger } from '../telemetry/logger.js';
 
@@ -8,6 +9,13 @@ export type Phase = (leftMs: number) => void | Promise<void>;
 
 /** Each phase gets at least this long, even if earlier phases used up the grace period. */
 const minPhaseMs = 500;
+
+/** Returns a controller whose signal stops many components. Each has a listener, so their number shows no leak. */
+export function sharedAbortController(): AbortController {
+  const controller = new AbortController();
+  setMaxListeners(0, controller.signal);
+  return controller;
+}
 
 export class ShutdownPhases {
   readonly #clock: Clock;

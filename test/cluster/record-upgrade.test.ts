@@ -1,12 +1,11 @@
-// Tests the node records in a schema that release 0.4.0 has created and still uses, with that release's statements.
+// Tests the node records in a schema that release 0.4.0 has created, and that its members use until they are stopped.
 
 import { expect, it, onTestFinished } from 'vitest';
 import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
-import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
+import { partitionOf } from '../../services/provisioner/model/partition.js';
 import { DatabaseUnavailableError } from '../../services/provisioner/state/store/database-health.js';
 import type { Database, Queryable } from '../../services/provisioner/state/store/postgres/database.js';
 import { inBulkTransaction } from '../../services/provisioner/state/store/postgres/import.js';
-import { PostgresOwnershipStore } from '../../services/provisioner/state/store/postgres/ownership.js';
 import { PostgresRecordStore } from '../../services/provisioner/state/store/postgres/postgres-records.js';
 import { isBackfilling } from '../../services/provisioner/state/store/postgres/record-side-tables.js';
 import { upkeepStep } from '../../services/provisioner/state/store/postgres/record-upkeep.js';
@@ -54,21 +53,6 @@ const released = {
       'old',
       names,
     ]),
-  prune: (database: Queryable, maxCount: number) =>
-    database.query(
-      `delete from ${schema}.node_records where identity in (
-         select identity from ${schema}.node_records where partition = any($2)
-         order by confirmed desc, updated_at desc offset $3
-       ) and ${notOwnedByOthers} returning identity`,
-      ['old', allPartitions, maxCount],
-    ),
-  async list(database: Queryable): Promise<NodeRecord[]> {
-    const rows = await database.query<{ record: string }>(
-      `select record from ${schema}.node_records where identity > $1 and true order by identity limit $2`,
-      ['', 99],
-    );
-    return rows.map(({ record }) => JSON.parse(record));
-  },
 };
 
 /** Creates the schema of 0.4.0 with some records. `upgrade` does what a new member does when it starts. */
@@ -87,13 +71,6 @@ async function olderSite(...records: NodeRecord[]) {
 
 async function finishUpkeep(database: Database): Promise<void> {
   await expect.poll(() => upkeepStep(database), { interval: 1, timeout: 60_000 }).toBe(false);
-}
-
-async function join(database: Database, version: string): Promise<void> {
-  const member = { name: version, instance: version, address: '', version, peerToken: '' };
-  const beat = { member, state: 'ACTIVE', sequence: 1, leaseMs: 60_000, claim: [], release: [] } as const;
-  const ownership = await PostgresOwnershipStore.open(database, beat.leaseMs);
-  await ownership.heartbeat(beat).finally(() => ownership.close());
 }
 
 const expiring = (name: string, credentialExpiresAt: number) => nodeRecord(name, { credentialExpiresAt });
@@ -187,26 +164,6 @@ it('creates the tables after the restore of an older dump, even for text that Po
     { version: record.version },
   ]);
 });
-
-it.each(['handover', 'upkeep'])(
-  'gives a member of 0.4.0 the earlier check-ins by the %s, and later ones at once',
-  async (way) => {
-    const silent = checkedInRecord('b', 2);
-    const { database, store, upgrade } = await olderSite(checkedInRecord('a', 1), silent);
-    const fold = () => (way === 'handover' ? store.prepareHandover() : finishUpkeep(database));
-    await upgrade();
-    await join(database, '0.10.0');
-    await store.write({ ...emptyBatch, touched: [checkedInRecord('a', 3)] });
-    await fold();
-    expect(await released.list(database)).toEqual([checkedInRecord('a', 1), silent]);
-    await join(database, '0.4.0');
-    await fold();
-    expect(await released.list(database)).toEqual([checkedInRecord('a', 3), silent]);
-    expect(await released.prune(database, 1)).toEqual([{ identity: 'b' }]);
-    await store.write({ ...emptyBatch, touched: [checkedInRecord('a', 4)] });
-    expect(await released.list(database)).toEqual([checkedInRecord('a', 4)]);
-  },
-);
 
 it('drops the activity of the records that 0.4.0 writes or deletes', async () => {
   const { database, store, upgrade } = await olderSite(checkedInRecord('a', 1), checkedInRecord('b', 1));

@@ -63,8 +63,9 @@ function builtFiles(folder: string, extension: string): string[] {
 test('lmdb is the only package that a bundle loads from node_modules', () => {
   // An unused feature of pg, and systeminformation on macOS, load these packages, which are not installed.
   const optional = ['pg-native', 'macos-smc'];
-  // Minified code has no space before the name. The last alternative is a call of createRequire().
-  const load = /(?:\bfrom|\bimport\(?|require\d*\(|\.href\n?\)\n?\()\n?"([@a-z][\w@/.:-]*)"/g;
+  // Minified code has no space before the name, but can break a line between any two tokens. The last alternative is a
+  // call of createRequire().
+  const load = /(?:\bfrom|\bimport\(?|require\d*\(|\.\n?href\n?\)\n?\()\n?"([@a-z][\w@/.:-]*)"/g;
   const names = builtFiles('bundles', '.js')
     .flatMap((path) => [...readFileSync(path, 'utf8').matchAll(load)])
     .map(([, name = '']) => name)

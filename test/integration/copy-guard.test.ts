@@ -5,6 +5,7 @@ import { expect, test, vi } from 'vitest';
 import { LiveProvisioners } from '../../services/discovery/registry/provisioners.js';
 import { CopyGuard, type SendHeartbeat } from '../../services/provisioner/cycle/sightings/copy-guard.js';
 import { RpcError } from '../../shared/grpc/errors.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { FakeClock } from '../support/fakes/fake-clock.js';
 
 async function discovery(uptimeMs = 60_000, usesNodeKeys = true) {
@@ -12,7 +13,7 @@ async function discovery(uptimeMs = 60_000, usesNodeKeys = true) {
   const provisioners = new LiveProvisioners(clock);
   await clock.advance(uptimeMs);
   const start = (instance: string, lineage: string[], send?: SendHeartbeat) => {
-    const log = { error: vi.fn(), warn: vi.fn() };
+    const log = { ...silentLogger(), error: vi.fn(), warn: vi.fn() };
     const guard = new CopyGuard({ instance, lineage: { current: lineage }, usesNodeKeys, clock, log });
     const connection = new AbortController();
     const admitted = vi.fn();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { helperLines } from '../../cli/commands/helper/lines.js';
-import { toTestHelperResponse } from '../../services/provisioner/api/convert-dry-run.js';
+import { toTestHelperResponse } from '../../services/provisioner/api/test-helper.js';
 import { helperReply } from '../support/fakes/fake-helper.js';
 import { plainView } from '../support/views.js';
 

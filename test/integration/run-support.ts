@@ -163,17 +163,19 @@ export function createRunHarness(options: RunHarnessOptions = {}) {
   });
   const tokens = () => (options.tokens ?? ['s3cret']).map((token) => new Secret(token));
   const timeouts = { identifyTimeoutMs: 2_000, rpcTimeoutMs: 5_000 };
+  const closed = new AbortController();
   const confirmations = new Confirmations({
+    signal: closed.signal,
     clock,
     events: sink,
     pollConfirmation: createConfirmationPoller({ dial, tokens, clock, random, ...timeouts }),
     timeoutMs: () => 15_000,
   });
-  cleanups.push(async () => confirmations.close());
+  cleanups.push(async () => closed.abort());
   const startRun = createRunner({
     dial: options.wrap?.(dial) ?? dial,
     helper,
-    breaker: new Breaker({ limit: 20, clock, random, sink }),
+    breaker: new Breaker({ limit: 20, clock, random, events: sink }),
     events: sink,
     clock,
     random,

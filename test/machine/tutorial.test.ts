@@ -272,7 +272,10 @@ test('a wiped host is restored under systemd, and renews its node', async () => 
   await web.waitFor('test -s /etc/nginx/tls/cert.pem');
 });
 
-test('certs renew starts a unit that failed with an expired certificate', async () => {
+test('certs renew starts a unit that failed with an expired certificate, but not one whose stop failed', async () => {
+  const dropIns = '/run/systemd/system/slipway-provisioner.service.d';
+  await site.run(`mkdir -p ${dropIns}; printf '[Service]\\nExecStopPost=/bin/false\\n' >${dropIns}/fail.conf
+    systemctl daemon-reload; systemctl stop slipway-provisioner || true`);
   await site.run(`cd /etc/slipway/certs
     openssl x509 -in discovery.pem -x509toreq -key discovery-key.pem -copy_extensions copy |
       openssl x509 -req -copy_extensions copy -CA ca.pem -CAkey ca-key.pem -days 0 -out expired
@@ -280,6 +283,9 @@ test('certs renew starts a unit that failed with an expired certificate', async 
   await site.waitFor('systemctl is-failed slipway-discovery');
   expect(await site.run('slipway certs renew')).toContain('Started slipway-discovery');
   await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7411/readyz`);
+  expect(await site.succeeds('systemctl is-failed slipway-provisioner')).toBe(true);
+  await site.run(`rm -r ${dropIns}; systemctl daemon-reload; systemctl start slipway-provisioner`);
+  await site.waitFor(`curl --noproxy '*' -fs http://127.0.0.1:7421/livez`);
 });
 
 test('the shell script installs the .tar.gz', async () => {

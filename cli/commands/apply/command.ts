@@ -2,9 +2,6 @@
 
 import { type Command, Option } from 'commander';
 import { expandHome } from '../../../shared/files/home.js';
-import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { lacksChanges } from '../../../shared/model/change-id.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
 import { isUnimplemented } from '../../connection/extra.js';
@@ -18,7 +15,7 @@ import { readCheckedCheckout } from '../../site/git/checked-checkout.js';
 import { defaultProfilesFile } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
 import { askAboutSkipped, askAndApply } from './approval.js';
-import { OlderRunner } from './older-runner.js';
+import { OlderRunner, olderProvisioner } from './compat/older-runner.js';
 import { type Candidate, Proposal, readStored } from './proposal.js';
 import { plansWithFindings, prepareReview, type Review } from './review.js';
 import { type Context, type Flags, optionsOf, withUndoDefaults } from './runner.js';
@@ -105,15 +102,6 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
   if (outcome.error !== undefined) throw outcome.error;
   checkLeftOutNodes(plansWithFindings(review), review.selected, flags, terminal);
   if (matchesNone) throw new SilentExitError(exitCodes.notFound);
-}
-
-/** Names a provisioner that is older than 0.6.0. Any live member counts, because the command can reconnect to it. */
-function olderProvisioner({ version, cluster }: GetStatusResponse): string | undefined {
-  const member = cluster?.members.find(
-    (each) => each.state !== MemberState.DOWN && lacksChanges(each.version),
-  );
-  if (member !== undefined) return `member ${member.name} runs version ${member.version}`;
-  return lacksChanges(version) ? `the provisioner runs version ${version}` : undefined;
 }
 
 function runnerFor(older: string | undefined, { flags, provisioner, terminal }: Omit<Context, 'runner'>) {

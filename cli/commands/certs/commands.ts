@@ -4,8 +4,13 @@ import { X509Certificate } from 'node:crypto';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { type PersonRole, personRoles } from '../../../shared/tls/roles.js';
+import { certificateSha256 } from '../../../shared/trust/report-envelope.js';
 import { UsageError } from '../../command-error.js';
-import { makeDevelopmentCertificates } from '../../site/certs/development.js';
+import {
+  type DevelopmentCertificates,
+  type DevelopmentFile,
+  makeDevelopmentCertificates,
+} from '../../site/certs/development.js';
 import { dayMs, periodOf } from '../../site/certs/lifetimes.js';
 import { siteDirectories, siteFiles } from '../../site/file-table.js';
 import { collectHost } from '../../site/hosts.js';
@@ -13,7 +18,6 @@ import { isSite } from '../../site/layout.js';
 import { siteRevocations } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
 import { defineRenew } from './renew-command.js';
-import { report } from './report.js';
 
 const defaultDays = 365;
 /** Ten years: longer than any certificate needs, and well within the X.509 date range. */
@@ -113,4 +117,28 @@ function collectName(name: string, before: readonly string[] = []): string[] {
   if (siteFiles.some(({ path }) => path === `${siteDirectories.certificates}/${name}.pem`))
     throw new InvalidArgumentError('One of the standard certificates has that name.');
   return [...before, name];
+}
+
+/** Formats the output of `slipway certs dev`: the files and how to use them. */
+function report({ directory, authority, members }: DevelopmentCertificates): string {
+  const folder = resolve(directory);
+  const hash = certificateSha256(new X509Certificate(authority.certificatePem).raw);
+  return `${[authority, ...members].map(formatFile).join('\n')}
+
+CA, SHA-256: ${hash}
+
+discovery.yaml:    tls: { cert: ${folder}/discovery.pem, key: ${folder}/discovery-key.pem, ca: ${folder}/ca.pem }
+provisioner.yaml:  tls: { cert: ${folder}/provisioner.pem, key: ${folder}/provisioner-key.pem, ca: ${folder}/ca.pem }
+nodes:             slipway token provisioning … --ca ${folder}/ca.pem
+                   pins the CA's SHA-256 in their token. Alternatively, give them ca.pem (the mock node's --ca).
+operators:         grpcurl -cacert ${folder}/ca.pem -cert ${folder}/operator.pem -key ${folder}/operator-key.pem …
+
+Keep the keys private. Anyone with ca-key.pem can issue a certificate for any role.
+`;
+}
+
+function formatFile({ name, state, certificatePem }: DevelopmentFile): string {
+  const { validTo } = new X509Certificate(certificatePem);
+  const until = new Date(validTo).toISOString().slice(0, 10);
+  return `${state.padEnd(7)}  ${`${name}.pem, ${name}-key.pem`.padEnd(36)}  until ${until}`;
 }

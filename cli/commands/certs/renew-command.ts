@@ -78,12 +78,17 @@ function lineOf({ path, state, until = Infinity, note }: Renewal): string {
   return `${state.padEnd(9)}${date.padEnd(18)}${printable(path)}\n${detail}`;
 }
 
-/** systemd does not retry a service that was started with an expired certificate. */
+/**
+ * Starts the services that exited with 2, as they do with an expired certificate, because systemd does not retry them.
+ * A unit whose stop failed is also in the failed state, and must stay stopped.
+ */
 function startFailedUnits(terminal: Terminal): void {
   for (const unit of ['slipway-discovery', 'slipway-provisioner']) {
     const succeeds = (action: string) =>
       spawnSync('systemctl', ['--no-ask-password', action, unit]).status === 0;
-    if (succeeds('is-failed'))
+    const show = ['show', '--property=ExecMainStatus', '--value', unit];
+    const exitCode = spawnSync('systemctl', show, { encoding: 'utf8' }).stdout?.trim();
+    if (succeeds('is-failed') && exitCode === '2')
       terminal.out(succeeds('start') ? `Started ${unit}.\n` : `Run "systemctl start ${unit}".\n`);
   }
 }

@@ -1,12 +1,13 @@
 // The `slipway config check` command.
 
 import { Argument, type Command } from 'commander';
+import { printable } from '../../../shared/telemetry/printable.js';
 import { exitCodes, SilentExitError } from '../../command-error.js';
 import { jsonDocument } from '../../presentation/json/print.js';
-import { viewOf } from '../../presentation/text/view.js';
+import { colourise } from '../../presentation/text/style.js';
+import { type View, viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
-import { type CheckedService, checkConfiguration, checkedServices } from './check.js';
-import { formatCheckResult } from './lines.js';
+import { type CheckedService, type CheckResult, checkConfiguration, checkedServices } from './check.js';
 
 export function defineConfig(config: Command, terminal: Terminal): void {
   config
@@ -50,4 +51,39 @@ async function check(
     terminal.err(errors.map((line) => `${line}\n`).join(''));
   }
   if (checked.problems.length > 0) throw new SilentExitError(exitCodes.usage);
+}
+
+export interface CheckOutput {
+  readonly results: readonly string[];
+  readonly errors: readonly string[];
+}
+
+/** Returns the lines for standard output (`results`) and standard error (`errors`). */
+function formatCheckResult(
+  service: string,
+  { problems, warnings, message, found, recommended }: CheckResult,
+  view: View,
+): CheckOutput {
+  const warned = warnings.map((text) =>
+    colourise({ text: `warning: ${printable(text)}`, style: 'busy' }, view),
+  );
+  if (problems.length > 0) {
+    return { results: [], errors: [...warned, ...message.split('\n').map(printable)] };
+  }
+  const origin = found === undefined ? '' : ` (${printable(found)})`;
+  return {
+    results: [
+      colourise({ text: `ok: the ${service} configuration is valid${origin}`, style: 'good' }, view),
+      ...recommendationLines(recommended),
+    ],
+    errors: warned,
+  };
+}
+
+function recommendationLines(recommended: CheckResult['recommended']): string[] {
+  if (recommended.length === 0) return [];
+  return [
+    'For production, these settings are recommended (see docs/reference/site.md in the Slipway package):',
+    ...recommended.flatMap(({ setting, value, reason }) => [`  ${setting}: ${value}`, `    ${reason}`]),
+  ];
 }

@@ -1,16 +1,19 @@
 // Implements `slipway events --follow`: prints events until interrupted.
 
 import type { Start } from '../../../client/watch.js';
-import type {
-  EventFilter,
-  ProvisioningEventServiceService,
+import {
+  Event,
+  type EventFilter,
+  Gap,
+  type ProvisioningEventServiceService,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import { printableJson } from '../../../shared/telemetry/printable.js';
 import type { Connection } from '../../connection/connect.js';
 import { type EventPredicate, printWatch } from '../../connection/watch.js';
 import { formatPosition } from '../../options/log-position.js';
-import { viewOf } from '../../presentation/text/view.js';
+import { eventLine, gapLine } from '../../presentation/events/line.js';
+import { type View, viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
-import { eventFormatter } from './formatter.js';
 
 export interface FollowOptions {
   readonly start: Start;
@@ -36,4 +39,22 @@ export async function follow(
     return 'more';
   });
   if (position !== undefined) terminal.err(`to resume from here: --after ${formatPosition(position)}\n`);
+}
+
+export interface EventFormatter {
+  event(logId: string, event: Event, view: View): string;
+  gap(gap: Gap, view: View): string;
+}
+
+/** In JSON, an event has its own fields plus `logId`, and a gap has the single field `gap`. */
+async function eventFormatter(json: boolean): Promise<EventFormatter> {
+  if (!json) return { event: (_, event, view) => eventLine(event, view), gap: gapLine };
+  const { toDocument } = await import('../../presentation/json/document.js');
+  return {
+    event: (logId, event) => {
+      const document = toDocument('slipway.provisioner.v1.Event', Event, event);
+      return printableJson(JSON.stringify({ logId, ...(document as object) }));
+    },
+    gap: (gap) => printableJson(JSON.stringify({ gap: toDocument('slipway.provisioner.v1.Gap', Gap, gap) })),
+  };
 }

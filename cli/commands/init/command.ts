@@ -4,12 +4,13 @@ import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { contextNameRule, isContextName } from '../../../client/contexts.js';
 import { loadLmdb } from '../../../services/provisioner/offline/lmdb.js';
-import { ignoreErrors } from '../../../shared/errors.js';
+import { ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { parseIp } from '../../../shared/net/addresses.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { UsageError } from '../../command-error.js';
+import { withIdentities } from '../../connection/connect.js';
 import { storeOf } from '../../site/backup/site-store.js';
-import { contextOf, operatorContext, saveSiteContext } from '../../site/context.js';
+import { contextOf, operatorContext, type SiteContext, saveSiteContext } from '../../site/context.js';
 import { createSite } from '../../site/create/create-site.js';
 import { type Host, parseHost } from '../../site/hosts.js';
 import { isOnKubernetes, isSite, layoutOf } from '../../site/layout.js';
@@ -22,7 +23,6 @@ import { settingsSchemas } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
 import { describeChanges } from './changes.js';
 import { nextSteps } from './next-steps.js';
-import { openNewStore } from './open-store.js';
 
 interface Options {
   readonly host: Host;
@@ -171,4 +171,35 @@ function parseSiteName(text: string): string {
 function parseContextName(text: string): string {
   if (isContextName(text)) return text;
   throw new InvalidArgumentError(`Expected ${contextNameRule}.`);
+}
+
+const timeoutMs = 15_000;
+
+/** Returns false, after a warning, if enrolment could not be opened or the store has been used before. */
+async function openNewStore(context: SiteContext, { err }: Pick<Terminal, 'err'>): Promise<boolean> {
+  const options = {
+    provisioner: context.provisioner,
+    tlsCert: context.tls_cert,
+    tlsKey: context.tls_key,
+    tlsCa: context.tls_ca,
+    timeout: timeoutMs,
+    hasFlags: false,
+  };
+  try {
+    // The caller's variables and selected context may belong to another site.
+    await withIdentities(options, { env: {}, err }, async ({ client, call }) => {
+      const { bindings } = await call(client.listIdentities, {
+        match: '',
+        token: '',
+        pageSize: 1,
+        pageToken: '',
+      });
+      if (bindings.length > 0) throw new Error('the store has the names of an earlier site');
+      await call(client.openEnrolment, {});
+    });
+    return true;
+  } catch (error) {
+    err(`warning: did not open enrolment: ${printable(messageOf(error))}\n`);
+    return false;
+  }
 }

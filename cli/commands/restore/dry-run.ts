@@ -1,12 +1,14 @@
 // Runs `slipway restore --dry-run`.
 
+import type { ProfileFacts, StoreFacts } from '../../../services/provisioner/offline/inspect-restore.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { count } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
 import { cancelOnStop, withProgress } from '../../site/backup/progress.js';
 import type { Decryption } from '../../site/backup/read-archive.js';
-import { dryRunRestore } from '../../site/restore/dry-run.js';
+import { type DryRun, dryRunRestore } from '../../site/restore/dry-run.js';
 import type { Terminal } from '../../terminal.js';
-import { dryRunLines } from './dry-run-report.js';
 
 /** @throws CommandError if the backup would not give a working site */
 export async function runDryRun(
@@ -24,4 +26,55 @@ export async function runDryRun(
   throw new CommandError(
     [`${file} would not give a working site. Nothing was changed.`, ...problems].join('\n'),
   );
+}
+
+/** Returns the lines for standard output, which may contain a backup's unprintable text. */
+function dryRunLines({ manifest, provisioner, problems }: DryRun, isEncrypted: boolean): string[] {
+  const { created, directory, release, files, leftOut } = manifest;
+  const facts: [label: string, value: string][] = [
+    ['site', `${provisioner?.name ?? 'unknown'}, from ${directory}`],
+    ['taken', `${created}, by Slipway ${release}`],
+    ['encrypted', isEncrypted ? 'yes' : 'no'],
+    // One entry is the store.
+    ['files', `${files.length - 1}`],
+    ...storeFacts(provisioner?.store),
+    ...profileFacts(provisioner?.profiles),
+  ];
+  if (provisioner?.usesVault) facts.push(['node CA', 'in Vault, which was not contacted']);
+  if (problems.length === 0) facts.push(['keys', 'they match their certificates, and the chains verify']);
+  return [
+    'The backup has:',
+    ...facts.map(([label, value]) => `  ${`${label}:`.padEnd(14)}${value}`),
+    'It left out:',
+    ...leftOut.map((each) => `  ${each}`),
+    ...(problems.length === 0 ? ['The backup would give a working site. Nothing was changed.'] : []),
+  ];
+}
+
+function storeFacts(store: StoreFacts | undefined): [string, string][] {
+  if (store === undefined) return [['store', 'not loaded']];
+  const facts: [string, string][] = [
+    ['names', `${store.boundNames} bound, ${store.retiredNames} retired`],
+    ['node records', `${store.records}`],
+  ];
+  if (store.secretValues > 0)
+    facts.push(['stored', count(store.secretValues, 'value of a secret', 'values of secrets')]);
+  return facts;
+}
+
+function profileFacts(profiles: ProfileFacts | undefined): [string, string][] {
+  if (profiles === undefined) return [['profiles', 'none loaded']];
+  const { publication, secrets, nodeSecretFiles } = profiles;
+  const origin =
+    publication === undefined
+      ? 'the profiles file'
+      : `revision ${shortRevision(publication.id)}, which ${publication.by} published at ${new Date(publication.at).toISOString()}`;
+  const detail =
+    nodeSecretFiles === undefined
+      ? 'outside the site and not checked'
+      : `with ${count(nodeSecretFiles, 'file')} for single nodes`;
+  return [
+    ['profiles', `${profiles.count}, from ${origin}`],
+    ['secrets', nodeSecretFiles === 0 ? `${secrets}` : `${secrets}, ${detail}`],
+  ];
 }

@@ -1,22 +1,31 @@
 // The `slipway secret` commands, which manage the secrets in a publishing site's store.
 
+import { createReadStream } from 'node:fs';
 import { type Command, Option } from 'commander';
+import { messageOf } from '../../../shared/errors.js';
+import { expandHome } from '../../../shared/files/home.js';
 import {
   DeleteSecretResponse,
   SetSecretResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/secrets.js';
-import { labelOf, secretNamePattern, secretNameRule } from '../../../shared/model/secret-name.js';
+import {
+  labelOf,
+  maxStoredSecretBytes,
+  secretNamePattern,
+  secretNameRule,
+} from '../../../shared/model/secret-name.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { withSecrets } from '../../connection/secrets.js';
+import { peek } from '../../files/streams.js';
 import { identityOf } from '../../options/node-values.js';
 import { jsonDocument } from '../../presentation/json/print.js';
+import { lfsDigestOf } from '../../site/git/lfs.js';
 import type { Terminal } from '../../terminal.js';
 import { deletionLines, findEffect, type SecretChange, settingLines, updateCommand } from './effect.js';
 import { listSecrets } from './list.js';
-import { readValue } from './value.js';
 
 interface Options extends ConnectionOptions {
   readonly node?: string;
@@ -129,4 +138,26 @@ function warnIfUnanswered(error: unknown): never {
   if (!(error instanceof CommandError) || error.exitCode !== exitCodes.unreachable) throw error;
   const advice = 'If the site received the request, "slipway secret list" shows the change.';
   throw new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode });
+}
+
+const prompt = 'Type or paste the value, which is not shown. Then press Enter and Ctrl-D.\n';
+
+/** @param file undefined or "-" for standard input @throws UsageError */
+async function readValue(file: string | undefined, terminal: Terminal): Promise<Buffer> {
+  const value = await readBytes(file === '-' ? undefined : file, terminal).catch((cause: unknown) => {
+    throw new UsageError(`cannot read the value: ${printable(messageOf(cause))}`, { cause });
+  });
+  if (lfsDigestOf(value) !== undefined)
+    throw new UsageError('the value is a Git LFS pointer instead of its content; run "git lfs pull"');
+  if (value.length <= maxStoredSecretBytes) return value;
+  throw new UsageError(
+    `the value is larger than the limit of ${maxStoredSecretBytes / 1_024} KiB; a file in secrets_dir can have 1 MiB`,
+  );
+}
+
+/** Stops just beyond the limit, because the input may never end. */
+async function readBytes(file: string | undefined, terminal: Terminal): Promise<Buffer> {
+  if (file === undefined && terminal.askHidden) return Buffer.from(await terminal.askHidden(prompt));
+  const source = file === undefined ? terminal.openInput() : createReadStream(expandHome(file, terminal.env));
+  return (await peek(source, maxStoredSecretBytes + 1)).start;
 }

@@ -1,7 +1,12 @@
 // The `slipway user-data` command, which prints everything that a new machine needs to be provisioned.
 
+import { accessSync, chmodSync, constants, existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
+import { ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { expandHome } from '../../../shared/files/home.js';
+import { readOrEmpty } from '../../../shared/files/text-file.js';
+import { isWithin } from '../../../shared/model/file-rules.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { formatUnixTime } from '../../../shared/trust/claims.js';
@@ -10,15 +15,15 @@ import {
   type LimitedTokenTerms,
 } from '../../../shared/trust/mint-provisioning-token.js';
 import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { UsageError } from '../../command-error.js';
+import { CommandError, UsageError } from '../../command-error.js';
 import { addConnectionOptions } from '../../connection/options.js';
-import { assertDistinctPaths } from '../../files/write.js';
+import { assertDistinctPaths, writeAtomically } from '../../files/write.js';
+import { userDataNotice } from '../../options/token.js';
 import type { Terminal } from '../../terminal.js';
 import { agentPackagesOf } from './agent-packages.js';
 import { agentSettings, agentSettingsPath } from './agent-settings.js';
 import { type CarriedPackage, defaultPlatform, readCarriedPackage } from './carried-package.js';
 import { addUserDataOptions, type Options } from './options.js';
-import { checkOutput, writePrivately } from './output-file.js';
 import { renderers } from './render.js';
 import { readSshKeys } from './ssh-keys.js';
 import { type TokenSource, withTokenSource } from './token-source.js';
@@ -144,4 +149,27 @@ function termsOf(options: Options): LimitedTokenTerms {
     ephemeralSeconds: options.ephemeral,
     joinRule: options.join,
   };
+}
+
+/** @throws UsageError if the file belongs to the site; CommandError if it cannot be written */
+function checkOutput(path: string, site: string | undefined): void {
+  const isInSite = site !== undefined && isWithin(resolve(path), resolve(site));
+  if (isInSite && existsSync(path) && !readOrEmpty(path).includes(userDataNotice))
+    throw new UsageError(`--output ${path} would replace one of the site's files; choose another name`);
+  try {
+    const existing = statSync(path, { throwIfNoEntry: false });
+    if (existing?.isFile() === false) throw new Error('it is not a regular file');
+    // The new content is staged beside the file that a link leads to.
+    accessSync(dirname(existing === undefined ? path : realpathSync(path)), constants.W_OK);
+  } catch (cause) {
+    throw new CommandError(`cannot write ${path}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** A replaced file would keep its group's access, so its mode changes before it receives the token. */
+async function writePrivately(path: string, text: string): Promise<void> {
+  ignoreErrors(() => lstatSync(path).isFile() && chmodSync(path, 0o600));
+  await writeAtomically({ path, text, isPrivate: true }, true);
+  // The path may be a symbolic link, which is only now known to be safe to follow.
+  chmodSync(path, 0o600);
 }

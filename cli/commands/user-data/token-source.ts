@@ -2,9 +2,10 @@
 
 import { accessSync, constants } from 'node:fs';
 import { ignoreErrors } from '../../../shared/errors.js';
+import { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import { type LimitedTokenTerms, mintLimitedToken } from '../../../shared/trust/mint-provisioning-token.js';
-import { CommandError, UsageError } from '../../command-error.js';
+import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { type ConnectionOptions, resolveTarget } from '../../connection/options.js';
 import { type TokenConnection, withTokens } from '../../connection/tokens.js';
 import { readAuthorityPin } from '../../options/authority-hash.js';
@@ -12,10 +13,10 @@ import { assertReadable, readSigningKey } from '../../options/token.js';
 import { sitePaths } from '../../site/file-table.js';
 import { findSite, type SiteChoice } from '../../site/find.js';
 import { siteFile } from '../../site/layout.js';
+import { connectionTo } from '../../site/own-connection.js';
 import { readReportAddress } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
-import { coveredNames } from './join-rule.js';
-import { readSite } from './site.js';
+import { readSite, type SiteSettings } from './site.js';
 
 export interface SourceOptions extends SiteChoice, ConnectionOptions {
   readonly signingKey?: string;
@@ -145,4 +146,34 @@ async function remoteSource(
 
 function durationOf(seconds: number | undefined) {
   return seconds === undefined ? undefined : toDuration(seconds * 1000);
+}
+
+/**
+ * Returns the globs of the names that the rule covers. Only the running site can show that every member has the rule.
+ *
+ * @throws UsageError if the settings lack the rule; CommandError if a provisioner does, or a cluster does not answer
+ */
+async function coveredNames(
+  name: string,
+  site: SiteSettings,
+  options: ConnectionOptions,
+  terminal: Terminal,
+): Promise<readonly string[]> {
+  const rule = site.joinRules.find((each) => each.name === name);
+  if (rule === undefined) {
+    const known = site.joinRules.map((each) => each.name).join(', ') || 'none';
+    throw new UsageError(`${site.file} has no join rule ${name} (it has ${known})`);
+  }
+  try {
+    const connection = connectionTo(site.directory, options, terminal);
+    await withTokens(connection, terminal, ({ call }) => call(TokenServiceService.getJoinRule, { name }));
+  } catch (cause) {
+    if (!(cause instanceof CommandError) || cause.exitCode !== exitCodes.unreachable) throw cause;
+    if (site.mayHaveMembers) {
+      const message = `cannot check that every member has the join rule ${name}: ${cause.message}. Start the provisioners, or pass the --context that reaches one.`;
+      throw new CommandError(message, { cause, exitCode: cause.exitCode });
+    }
+    terminal.err(`warning: the provisioner does not answer; the rule ${name} applies from its next start\n`);
+  }
+  return rule.names;
 }

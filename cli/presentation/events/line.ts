@@ -8,6 +8,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { isWithdrawn } from '../../../shared/model/causes.js';
+import { ruleOfEvent } from '../../../shared/model/event-types.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { enumName } from '../text/enum-name.js';
 import { colourise, type Style } from '../text/style.js';
@@ -56,52 +57,14 @@ const gapReasons: Readonly<Record<GapReason, string>> = {
 
 /** Returns the style of the event's type. */
 export function eventStyle({ type, details }: Event): Style | undefined {
-  switch (type) {
-    case EventType.NODE_CONFIRMED:
-    case EventType.NODE_RECONFIRMED:
-    case EventType.UPDATE_CONFIRMED:
-    case EventType.BREAKER_CLOSED:
-    case EventType.PROBLEM_ENDED:
-      return 'good';
-    case EventType.HOST_DROPPED:
-    case EventType.CONFIRMATION_MISSED:
-    case EventType.ACTIVATION_FAILED:
-    case EventType.UPDATE_FAILED:
-    case EventType.PROVISION_LOOP:
-    case EventType.NODE_CONFLICT:
-    case EventType.BREAKER_OPENED:
-    case EventType.PROBLEM_STARTED:
-    case EventType.LEADER_LOST:
-      return 'bad';
-    case EventType.STEP_FAILED:
-    case EventType.OPERATOR_COMMAND:
-    case EventType.ROLLOUT_COMMAND:
-    case EventType.STORE_EXPORTED:
-    case EventType.WEBHOOK_SKIPPED:
-    case EventType.ENROLMENT_OPENED:
-    case EventType.OPERATOR_REVOKED:
-    case EventType.PROFILES_PUBLISHED:
-    case EventType.SECRET_SET:
-    case EventType.SECRET_DELETED:
-    case EventType.TOKEN_ISSUED:
-    case EventType.TOKEN_REVOKED:
-    case EventType.HOOK_OUTPUT_REQUEST:
-    case EventType.PAUSED:
-    case EventType.RESUMED:
-      return 'busy';
-    case EventType.CHANGE_UNDONE:
-      return details?.$case === 'changeUndone' && details.value.automatic ? 'bad' : 'busy';
-    case EventType.UPDATE_FINISHED:
-      return details?.$case === 'updateFinished' &&
-        details.value.reason !== '' &&
-        !isWithdrawn(details.value.reason)
-        ? 'bad'
-        : undefined;
-    case EventType.RUN_FINISHED: {
-      const outcome = details?.$case === 'runFinished' ? details.value.outcome : Outcome.UNSPECIFIED;
-      return outcome === Outcome.FAILED || outcome === Outcome.UPGRADE_FAILED ? 'bad' : undefined;
-    }
-    default:
-      return undefined;
-  }
+  const usual = ruleOfEvent(enumName(EventType, type))?.tone;
+  return details !== undefined && showsFailure(details) ? 'bad' : usual;
+}
+
+function showsFailure({ $case, value }: NonNullable<Event['details']>): boolean {
+  if ($case === 'changeUndone') return value.automatic;
+  if ($case === 'updateFinished') return value.reason !== '' && !isWithdrawn(value.reason);
+  return (
+    $case === 'runFinished' && (value.outcome === Outcome.FAILED || value.outcome === Outcome.UPGRADE_FAILED)
+  );
 }

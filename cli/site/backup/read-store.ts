@@ -1,15 +1,16 @@
 // Gets a snapshot of a site's store from its provisioner or, if that cannot serve one, from data_dir or the database.
 
 import { existsSync } from 'node:fs';
-import { status } from '@grpc/grpc-js';
+import { type ServiceError, status } from '@grpc/grpc-js';
 import { assertRestoredSite } from '../../../client/restore-check.js';
 import { SettingsError } from '../../../client/settings-error.js';
+import type { Transport } from '../../../client/transport.js';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
-import type { SnapshotSink } from '../../../services/provisioner/offline/export.js';
 import {
   exportFromDatabase,
   exportFromDataDir,
   hasStore,
+  type SnapshotSink,
 } from '../../../services/provisioner/offline/export.js';
 import {
   type Progress,
@@ -17,7 +18,8 @@ import {
   type SnapshotSummary,
 } from '../../../services/provisioner/offline/restore.js';
 import { messageOf } from '../../../shared/errors.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
+import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.js';
+import { fromServiceError, RpcError } from '../../../shared/grpc/errors.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { CommandError, exitCodes } from '../../command-error.js';
 import { withProvisioner } from '../../connection/connect.js';
@@ -28,7 +30,6 @@ import type { Terminal } from '../../terminal.js';
 import { isOnKubernetes, layoutOf, siteFile } from '../layout.js';
 import { connectionTo } from '../own-connection.js';
 import { readSettings } from '../settings.js';
-import { exportStore } from './export-store.js';
 import { assertWithinLimits } from './limits.js';
 import { storeOf } from './site-store.js';
 
@@ -157,4 +158,36 @@ async function directly(
       isAbsent,
     };
   return { from: dataDir, leftOut: whyNoEvents === undefined ? [] : [`the events: ${whyNoEvents}`] };
+}
+
+/**
+ * Yields the parts of the snapshot. It tries the next address only before the first part.
+ *
+ * @param timeoutMs the longest wait for each part
+ * @throws RpcError
+ */
+async function* exportStore(transport: Transport, timeoutMs: number): AsyncGenerator<Buffer, void> {
+  for (let untried = transport.addresses.length - 1; ; untried--) {
+    const { address } = transport;
+    // Cancelling emits an error, possibly after the loop has ended.
+    const stream = transport.stream(address, BackupServiceService.exportStore, {}).on('error', () => {});
+    const expire = () => stream.destroy(new RpcError(status.DEADLINE_EXCEEDED, 'no answer in time'));
+    let timer = setTimeout(expire, timeoutMs);
+    try {
+      for await (const { data } of stream) {
+        clearTimeout(timer);
+        untried = 0;
+        yield data;
+        timer = setTimeout(expire, timeoutMs);
+      }
+      return;
+    } catch (cause) {
+      const error = cause instanceof RpcError ? cause : fromServiceError(cause as ServiceError);
+      if (untried === 0) throw error;
+      transport.failOver(address, error);
+    } finally {
+      clearTimeout(timer);
+      stream.cancel();
+    }
+  }
 }

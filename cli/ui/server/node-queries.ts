@@ -1,6 +1,6 @@
 // Answers the page's requests for nodes and identities.
 
-import { ignoredOrder } from '../../../client/ignored-filter.js';
+import { ignoredOrder } from '../../../client/compat/ignored-filter.js';
 import { pageSize } from '../../../client/pages.js';
 import { stalenessOf } from '../../../client/staleness.js';
 import { EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.js';

@@ -1,5 +1,9 @@
 // Activates a committed configuration or an update: installs its files, runs the hooks, and rolls back if either fails.
 // The journal records each step, so the next start continues wherever a crash or a reboot interrupted it.
+//
+// The phases are PREPARING, which changes no target, INSTALLING, which renames the new files into place, and ACTIVATED,
+// which runs the hooks. For example, after a power cut during INSTALLING, the next start repeats the renames and then
+// runs the hooks.
 
 import { rmSync } from 'node:fs';
 import { stagingDirectory } from '../../../shared/agent/state/layout.js';
@@ -18,6 +22,7 @@ import {
   rollbackIncompletePrefix,
 } from '../../../shared/model/activation-failure.js';
 import { clip, keepEnds } from '../../../shared/text.js';
+import { recordedRun } from './compat/older-progress.js';
 import { withInstalled } from './delivered-credentials.js';
 import { type Failure, failureOf, maxSummaryBytes } from './failure-text.js';
 import {
@@ -36,7 +41,6 @@ import { awaitingActivation, nextStepOf } from './interrupted.js';
 import { type Journal, type JournalAccess, readJournal, type Transaction, writeJournal } from './journal.js';
 import { readMachineId } from './machine-id.js';
 import { type Management, withServicePaths } from './management.js';
-import { recordedRun } from './older-progress.js';
 import { pruneOriginals, restorableOriginals, saveOriginals } from './originals.js';
 import { overridesAfterRollback, remainingOverrides, unknownOverrides } from './overrides.js';
 import { lstatIfExists } from './paths.js';

@@ -1,4 +1,9 @@
 // Records the host names that activations give the machine, so that the next start does not take it for a cloned disk.
+//
+// A machine whose name differs from its identity is normally a clone, and starts as a new node. A name that changed
+// during an activation came from Slipway, so the journal lists it as delivered, and it does not count. The list keeps
+// only the names that the machine still uses. For example, a profile renames the node to web-1 and later to web-2. Only
+// web-2 stays listed, so a copy of the disk that boots as web-1 is recognised as a clone.
 
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';

@@ -12,12 +12,12 @@ import {
 import { maxServices } from '../../../shared/agent/state/managed-settings.js';
 import { messageOf } from '../../../shared/errors.js';
 import { clip } from '../../../shared/text.js';
+import { readOlderRun, recordedRun } from './compat/older-progress.js';
 import { describeFiles } from './describe-files.js';
 import { maxSummaryBytes } from './failure-text.js';
 import { changesFile } from './file-transaction.js';
 import type { HookRunner, HookRunnerOptions } from './hook-runner.js';
 import type { HookRun, Journal, JournalAccess, Transaction } from './journal.js';
-import { readOlderRun, recordedRun } from './older-progress.js';
 import { machineStart } from './progress-file.js';
 import { nodeService, type OwnServices, servicesOf } from './service.js';
 import { changedUnits, type readUnits } from './systemd.js';

@@ -1,6 +1,10 @@
 // Resolves competing claims to an identity by probing the incumbent (the lease holder). The newcomer gets its
 // reply at once, and its report is kept until the probe ends. Each identity has at most one probe in flight and a
 // cooldown between probes, so that machines that share a name cannot cause a probe storm.
+//
+// A contest is PROBING during a probe, WAITING if a claim must wait for the cooldown, and otherwise IDLE. For example,
+// a second machine boots as web-1. If the first one answers the probe, it keeps the lease, and the conflict is
+// reported. If it stays silent, the newcomer gets the lease.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Semaphore } from '../../../shared/async/semaphore.js';
@@ -9,7 +13,6 @@ import { isCallHome } from '../../../shared/model/route.js';
 import type { Announcement, Outcome } from '../model/announcement.js';
 import { isSameBoot } from '../model/boot.js';
 import type { Prober } from '../model/prober.js';
-import { preferred } from './candidate.js';
 import { type Claimant, isReservedElsewhere, sequenceClaim } from './claim.js';
 import type { Lease } from './lease.js';
 import { Newcomers } from './newcomers.js';
@@ -261,4 +264,32 @@ function isSuccessor({ phase, nodeKey }: Lease, candidate: Announcement | undefi
 
 function holds(lease: Lease, candidate: Holder): boolean {
   return isSameBoot(lease, candidate) && lease.address === candidate.address;
+}
+
+/**
+ * Prefers the latest announcement unless the previous one has a higher priority. Otherwise an impostor that
+ * reports constantly would take the identity whenever the real node reboots.
+ */
+function preferred(lease: Lease, previous: Announcement | undefined, latest: Announcement): Announcement {
+  if (previous === undefined || priority(lease, latest) >= priority(lease, previous))
+    return merged(previous, latest);
+  return previous;
+}
+
+/** Higher wins. */
+function priority(lease: Lease, candidate: Announcement): number {
+  // A boot that is shutting down does not need the lease.
+  if (candidate.type === 'SHUTDOWN') return 0;
+  // The incumbent's next boot has the same address.
+  if (candidate.address === lease.address) return 3;
+  // The candidate has the incumbent's key, so the incumbent has moved.
+  if (candidate.certificateSha256 !== '' && isSameBoot(candidate, lease)) return 2;
+  return 1;
+}
+
+/** Keeps the earlier report's event, such as STARTUP, when an ALIVE from the same boot follows it. */
+function merged(previous: Announcement | undefined, latest: Announcement): Announcement {
+  if (previous === undefined || !isSameBoot(previous, latest) || latest.type !== 'ALIVE') return latest;
+  const { type, eventId, runId, configurationDigest, serviceProblems } = previous;
+  return { ...latest, type, eventId, runId, configurationDigest, serviceProblems };
 }

@@ -11,7 +11,10 @@ import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { MockBootCredentials } from '../boot/boot-credentials.js';
 
-/** DOWN: between two boots. STOPPED: shut down permanently, or not started yet. */
+/**
+ * STOPPED: shut down permanently, or not started yet. DOWN: between two boots. For example, a new node is PROVISIONING until
+ * its run restarts it, then STOPPING and DOWN, and CONFIGURED after the next boot.
+ */
 export type Phase = 'STOPPED' | 'DOWN' | 'PROVISIONING' | 'CONFIGURED' | 'STOPPING';
 
 export interface NodeOptions extends BootOptions {

@@ -10,20 +10,17 @@ import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
 import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { EventSink } from '../model/event.js';
+import type { Runtime } from '../model/runtime.js';
 import type { BackupProbe } from '../monitoring/problems/backup-probe.js';
 import { StoreError } from '../state/store/log-store.js';
 import type { SnapshotSink } from '../state/store/snapshot/format.js';
 import { callerOf } from './control-status.js';
 import { served } from './rpcs.js';
 
-export interface BackupServiceOptions {
+export interface BackupServiceOptions extends Pick<Runtime, 'log' | 'events'> {
   readonly stores: { export(sink: SnapshotSink): Promise<void> };
   readonly records: { flushBriefly(): Promise<void> };
   readonly backups: Pick<BackupProbe, 'record'>;
-  readonly events: EventSink;
-  readonly log: Logger;
 }
 
 const maxAgeMs = 7 * 86_400_000;

@@ -1,6 +1,8 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import type { RunId } from '../../../shared/model/identity.js';
 import { event, sampleEvents } from '../../../test/support/provisioning-events.js';
 import type { ProvisioningEvent } from '../model/event.js';
 import { eventEncoder } from './convert-event.js';
@@ -72,6 +74,20 @@ describe('an encoded event', () => {
       expect(fields.filter(([, value]) => isEmpty(value))).toEqual([]);
     },
   );
+
+  it('has the bytes that existing logs hold', () => {
+    const released = JSON.parse(
+      readFileSync(new URL('./testdata/event-bytes.json', import.meta.url), 'utf8'),
+    );
+    const bytesOf = (sample: ProvisioningEvent) => {
+      const fixed = 'runId' in sample ? { ...sample, runId: 'a-run' as RunId } : sample;
+      return Buffer.from(encode(fixed, { sequence: 7, id: 'an-id', at })).toString('base64');
+    };
+    const encoded = full
+      .filter(({ type }) => type in released)
+      .map((sample) => [sample.type, bytesOf(sample)]);
+    expect(Object.fromEntries(encoded)).toEqual(released);
+  });
 
   it('carries the summary of its node, or that the record was deleted', () => {
     const certificate = { kind: 'TLS_CERTIFICATE', name: '/a.pem', serial: '4F', names: ['n1'] } as const;

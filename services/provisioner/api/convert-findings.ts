@@ -26,7 +26,7 @@ export function toWireFinding(finding: Finding): WireFinding {
 export function toFleetHealth(
   summary: Summary,
 ): Omit<GetFleetHealthResponse, 'unavailable' | 'appliedFilters'> {
-  const { cells, groups, causes = groups, expiring, nextExpiryAt } = summary;
+  const { cells, groups, causes, expiring, nextExpiryAt } = summary;
   const nodes = HealthCounts.create();
   const byProfile = new Map<string, HealthCounts>();
   for (const cell of cells) {

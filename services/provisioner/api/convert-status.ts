@@ -20,7 +20,7 @@ import { toPauseStatus } from './convert-pause.js';
  * Builds the GetStatus response. Fields that do not apply, such as a missing event log or expiry, are unset.
  */
 export function toStatus(status: ProvisionerStatus): GetStatusResponse {
-  const { readiness, fleet, bounds, confirmations, profiles } = status;
+  const { readiness, scheduler, bounds, confirmations, profiles } = status;
   return {
     site: status.site,
     provisioner: status.provisioner,
@@ -33,12 +33,12 @@ export function toStatus(status: ProvisionerStatus): GetStatusResponse {
     },
     pause: toPauseStatus(status.pause),
     queue: toQueueStatus(status),
-    workers: { busy: fleet.busyWorkers, total: bounds.workers },
+    workers: { busy: scheduler.busyWorkers, total: bounds.workers },
     hosts: {
-      queued: fleet.hosts.QUEUED,
-      running: fleet.hosts.RUNNING,
-      held: fleet.hosts.HELD,
-      backingOff: fleet.hosts.BACKING_OFF,
+      queued: scheduler.hosts.QUEUED,
+      running: scheduler.hosts.RUNNING,
+      held: scheduler.hosts.HELD,
+      backingOff: scheduler.hosts.BACKING_OFF,
     },
     rates: status.perSecond,
     outcomes: status.outcomes.map(({ outcome, reason, count }) => ({
@@ -59,11 +59,11 @@ export function toStatus(status: ProvisionerStatus): GetStatusResponse {
   };
 }
 
-function toQueueStatus({ fleet, bounds, dropped }: ProvisionerStatus): QueueStatus {
+function toQueueStatus({ scheduler, bounds, dropped }: ProvisionerStatus): QueueStatus {
   return {
-    entries: fleet.queued,
+    entries: scheduler.queued,
     limit: bounds.queueLimit,
-    oldest: fleet.queued === 0 ? undefined : toDuration(fleet.oldestQueuedMs),
+    oldest: scheduler.queued === 0 ? undefined : toDuration(scheduler.oldestQueuedMs),
     dropped: BigInt(dropped),
   };
 }

@@ -1,7 +1,6 @@
 // Implements slipway.provisioner.v1.ProvisioningEventService.
 
 import { status } from '@grpc/grpc-js';
-import type { Clock } from '../../../shared/async/clock.js';
 import { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import {
   type ListEventsRequest,
@@ -11,16 +10,14 @@ import {
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { Runtime } from '../model/runtime.js';
 import { StoreError } from '../state/store/log-store.js';
 import { type ListedLog, listEvents } from './list-events.js';
 import { served } from './rpcs.js';
 import { EventWatches } from './watch-events.js';
 
-export interface EventsServiceOptions {
+export interface EventsServiceOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly events: ListedLog;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 export interface EventsService extends ServedService {

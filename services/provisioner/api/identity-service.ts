@@ -2,7 +2,6 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
-import type { Clock } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
 import {
   BindingState,
@@ -21,7 +20,6 @@ import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../
 import type { Identity } from '../../../shared/model/identity.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { toWireRefusal } from '../../../shared/refusals/refusal-service.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
 import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
 import type { ProfileSource } from '../content/profiles/profile-source.js';
 import { listBindings } from '../identity/bindings/bindings.js';
@@ -30,6 +28,7 @@ import type { EnrolmentSwitch } from '../identity/bindings/enrolment-switch.js';
 import { type KeyRefusals, maxPendingMachines } from '../identity/bindings/key-refusals.js';
 import { findRemains, type Remains, type RemainsSources } from '../identity/bindings/remains.js';
 import { type Binding, type NamePolicy, needsJwt, rebindableForMs } from '../model/binding.js';
+import type { Runtime } from '../model/runtime.js';
 import { storableText } from '../state/records/storable-text.js';
 import type { KeyedStore } from '../state/store/keyed-store.js';
 import {
@@ -42,14 +41,15 @@ import {
 import { callerOf, withRpcErrors } from './control-status.js';
 import { served } from './rpcs.js';
 
-export interface IdentityServiceOptions extends Pick<NamePolicy, 'joinRules'>, RemainsSources {
+export interface IdentityServiceOptions
+  extends Pick<NamePolicy, 'joinRules'>,
+    RemainsSources,
+    Pick<Runtime, 'clock' | 'log'> {
   readonly commands: BindingCommands;
   readonly keyRefusals: Pick<KeyRefusals, 'pending'>;
   readonly store: KeyedStore;
   readonly enrolmentSwitch: Pick<EnrolmentSwitch, 'allows'>;
   readonly profiles?: Pick<ProfileSource, 'awaitReload' | 'status' | 'current'> | undefined;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 const hourMs = 3_600_000;

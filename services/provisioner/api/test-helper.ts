@@ -1,17 +1,22 @@
 // TestHelper handler: runs the helper as a dry run and returns its reply and the predicted outcome.
 
 import { z } from 'zod';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import type {
+  HelperFile,
   TestHelperRequest,
   TestHelperResponse,
+  HelperReply as WireReply,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { invalidField } from '../../../shared/grpc/errors.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
-import type { DryRunInput } from '../operator/dry-run/dry-run.js';
+import { toDuration } from '../../../shared/grpc/time.js';
+import type { NodeDirectory, NodeFile } from '../../../shared/model/node-files.js';
+import type { HelperReply } from '../model/helper.js';
+import type { DryRun, DryRunInput } from '../operator/dry-run/dry-run.js';
 import type { OperatorControl } from '../operator/operator-control.js';
 import { identityArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
-import { toTestHelperResponse } from './convert-dry-run.js';
 
 /** Leaves room for the other fields within gRPC's message size limit. */
 const maxInputBytes = 4_000_000;
@@ -47,4 +52,51 @@ function inputOf({ input }: TestHelperRequest): DryRunInput {
     case undefined:
       throw invalidField('input', 'is missing: set identity or input_json');
   }
+}
+
+/** Reported if the helper has no exit code. */
+const noExitCode = -1;
+
+/** Builds the TestHelper response. It shows whether the helper returned a private key, but never the key. */
+export function toTestHelperResponse(run: DryRun): TestHelperResponse {
+  const { helperRun, reply } = run;
+  return {
+    outcome: Outcome[run.outcome],
+    reason: run.reason,
+    message: run.message,
+    inputJson: run.inputJson,
+    duration: toDuration(helperRun.durationMs),
+    exitCode: helperRun.exitCode ?? noExitCode,
+    stderr: helperRun.stderr,
+    reply: reply && toReply(reply),
+    serverClaimsJson: run.serverClaimsJson,
+    currentVersion: run.currentVersion,
+    warnings: [...run.warnings],
+    ...(reply?.profile?.name && { profile: reply.profile.name }),
+  };
+}
+
+function toReply(reply: HelperReply): WireReply {
+  const { retryAfterMs, files, directories } = reply;
+  return {
+    defer: reply.defer,
+    shutdown: reply.shutdown,
+    msg: reply.msg,
+    upgrade: reply.upgrade,
+    configuration: Object.fromEntries(reply.configuration),
+    actionPolicies: Object.fromEntries(reply.actionPolicies),
+    opaPolicies: Object.fromEntries(reply.opaPolicies),
+    hasKey: reply.key !== undefined,
+    certificate: reply.certificate,
+    ca: reply.ca,
+    sslDir: reply.ssldir,
+    retryAfter: retryAfterMs === undefined ? undefined : toDuration(retryAfterMs),
+    ...(files.length > 0 && { files: { items: files.map(toHelperFile) } }),
+    ...(directories.length > 0 && { directories: { items: directories.map(toHelperFile) } }),
+    ...(reply.managed && { managedJson: JSON.stringify(reply.managed) }),
+  };
+}
+
+function toHelperFile({ path, content, mode, owner, group }: NodeDirectory & Partial<NodeFile>): HelperFile {
+  return { path, size: content?.length ?? 0, mode: mode?.toString(8).padStart(4, '0') ?? '', owner, group };
 }

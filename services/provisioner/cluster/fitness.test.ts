@@ -10,7 +10,7 @@ async function pair(ofA: Partial<FitnessSources> = {}) {
   const cluster = new MembershipHarness();
   const { clock } = cluster;
   const join = async (name: string, over: Partial<FitnessSources>) => {
-    const breaker = new Breaker({ limit: 2, clock, random: () => 0.5, sink: { publish: () => {} } });
+    const breaker = new Breaker({ limit: 2, clock, random: () => 0.5, events: { publish: () => {} } });
     const sources = { sightings: { connected: 1 }, certificate: undefined, signer: undefined };
     const fitness = new Fitness({ ...sources, breaker, clock, ...over });
     const membership = await cluster.join(name, {}, { canWork: () => fitness.canWork() });

@@ -1,27 +1,25 @@
 // This provisioner's membership of its cluster: joins, sends heartbeats, takes its share of the partitions and leaves.
 
 import { randomBytes } from 'node:crypto';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
+import { sleep } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
 import { StartError } from '../../../shared/process/start-error.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import type { ClusterView, Member, MemberInfo, Ownership } from '../model/member.js';
 import { allPartitions, partitionOf } from '../model/partition.js';
+import type { Runtime } from '../model/runtime.js';
 import type { Heartbeat, OwnershipStore } from '../state/store/ownership-store.js';
 import { Lease } from './lease.js';
 import { LeaseLength } from './lease-length.js';
 import { type PartitionHandler, Partitions } from './partitions.js';
 import { candidatesOf, shareOf } from './placement.js';
 
-export interface MembershipOptions {
+export interface MembershipOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly store: OwnershipStore;
   readonly name: string;
   readonly instance: string;
   /** Ignored if the store is not shared. */
   readonly leaseMs: number;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 export interface MemberWork extends PartitionHandler {
@@ -52,6 +50,7 @@ export class Membership implements Ownership {
   #error = '';
   #lapses = 0;
   #isLeaving = false;
+  #hasLeft = false;
   #isClosed = false;
   /** Aborted to send the next heartbeat at once. */
   #wake = new AbortController();
@@ -93,6 +92,11 @@ export class Membership implements Ownership {
 
   get hasLease(): boolean {
     return this.#lease.isValid;
+  }
+
+  /** True from joining a cluster until {@link leave} has freed this member's partitions. */
+  get isHandoverPending(): boolean {
+    return this.isShared && this.#joined !== undefined && !this.#hasLeft;
   }
 
   /** How often the lease has lapsed. */
@@ -170,6 +174,7 @@ export class Membership implements Ownership {
     await work.flush();
     await this.close();
     await this.#options.store.leave(this.#self);
+    this.#hasLeft = true;
   }
 
   /** Stops the heartbeats. */

@@ -1,19 +1,19 @@
 import { describe, expect, it, vi } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
-import { FleetHarness, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
+import { provisioned, SchedulerHarness } from '../../../test/support/harnesses/scheduler-harness.js';
 import { gone, identity, node, provisionedEvent, sighted } from '../../../test/support/node-events.js';
 import type { Confirmations } from '../cycle/confirmations.js';
 import { partitionOf } from '../model/partition.js';
 import { EventCache, maxNodesPerPartition } from './event-cache.js';
-import { FleetWork } from './partition-work.js';
+import { PartitionWork } from './partition-work.js';
 
 const timeoutMs = 60_000;
 
 /** A member with one worker, whose lease and partitions the test controls. */
 class Member {
-  readonly harness: FleetHarness;
+  readonly harness: SchedulerHarness;
   readonly confirmations: Confirmations;
-  readonly work: FleetWork;
+  readonly work: PartitionWork;
   refreshPause = async () => {};
   readonly eventLog = { hasUnwritten: vi.fn(() => false), appendGap: vi.fn() };
   readonly #assigned = new Set<number>();
@@ -24,16 +24,16 @@ class Member {
   };
 
   constructor() {
-    this.harness = new FleetHarness({
+    this.harness = new SchedulerHarness({
       hasLease: () => this.work.mayStartRuns,
       isAssigned: (name) => this.#assigned.has(partitionOf(name)),
       owns: (name) => this.work.isCurrent(name),
     });
-    const { fleet, intake, clock, staleness } = this.harness;
+    const { scheduler, intake, clock, staleness } = this.harness;
     this.confirmations = this.harness.confirmations;
-    this.work = new FleetWork({
+    this.work = new PartitionWork({
       membership: this.#membership,
-      fleet,
+      scheduler,
       confirmations: this.confirmations,
       staleness,
       state: { restore: async () => {}, flush: async () => {}, forget: () => {} },
@@ -85,7 +85,7 @@ class Member {
   }
 }
 
-describe("a member's fleet", () => {
+describe("a member's scheduler", () => {
   it("ignores other members' nodes until it takes them over", async () => {
     const member = await Member.owning();
     for (const name of ['waiting', 'gone', 'done']) member.work.handle(sighted(name));
@@ -113,7 +113,7 @@ describe("a member's fleet", () => {
     expect(harness.runs.last.interruptions).toEqual(['HANDOVER']);
     expect([...work.busy()]).toEqual([partitionOf('running')]);
     await harness.end(provisioned);
-    expect([work.busy().size, harness.fleet.hostReader.get(identity('running'))]).toEqual([0, undefined]);
+    expect([work.busy().size, harness.scheduler.hostReader.get(identity('running'))]).toEqual([0, undefined]);
     await harness.clock.advance(2 * timeoutMs);
     expect(harness.ran).toEqual(['running']);
     expect([member.emitted('HOST_RELEASED'), member.emitted('CONFIRMATION_MISSED')]).toEqual([[], []]);
@@ -182,7 +182,7 @@ describe("a member's fleet", () => {
 });
 
 it('the event cache evicts the oldest node of a full partition', () => {
-  const cache = new EventCache(new FleetHarness().clock);
+  const cache = new EventCache(new SchedulerHarness().clock);
   for (let index = 0; index <= maxNodesPerPartition; index++) cache.add(0, sighted(`n${index}`));
   const kept = [...cache.of(0)];
   expect([kept.length, kept[0]?.latest?.node.identity]).toEqual([maxNodesPerPartition, 'n1']);

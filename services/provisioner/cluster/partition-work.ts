@@ -1,11 +1,12 @@
-// Restricts the fleet and the confirmations to the nodes that this member owns, and moves them with their partitions.
+// Restricts the scheduler and the confirmations to the nodes that this member owns, and moves them with their partitions.
 
-import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { repeat } from '../../../shared/async/repeat.js';
 import { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Confirmations } from '../cycle/confirmations.js';
 import type { Intake } from '../cycle/intake/intake.js';
-import type { Fleet } from '../cycle/queue/scheduler.js';
+import type { Scheduler } from '../cycle/queue/scheduler.js';
 import type { StalenessPolicy } from '../cycle/queue/staleness.js';
 import type { NodeEvent } from '../model/node-event.js';
 import { allPartitions, partitionOf } from '../model/partition.js';
@@ -13,9 +14,9 @@ import { EventCache } from './event-cache.js';
 import type { Membership, MemberWork } from './membership.js';
 import type { PartitionHandler } from './partitions.js';
 
-export interface FleetWorkOptions {
+export interface PartitionWorkOptions {
   readonly membership: Pick<Membership, 'hasLease' | 'isAssigned' | 'partitions'>;
-  readonly fleet: Pick<Fleet, 'dropUnassigned' | 'leaving' | 'leaseChanged'>;
+  readonly scheduler: Pick<Scheduler, 'dropUnassigned' | 'leaving' | 'leaseChanged'>;
   readonly confirmations: Pick<Confirmations, 'forget'>;
   readonly updater?: {
     forget(matches: (identity: Identity) => boolean): void;
@@ -36,19 +37,19 @@ export interface FleetWorkOptions {
 const purgeIntervalMs = 60_000;
 const retryMs = 250;
 
-export class FleetWork implements MemberWork {
-  readonly #options: FleetWorkOptions;
+export class PartitionWork implements MemberWork {
+  readonly #options: PartitionWorkOptions;
   readonly #cache: EventCache;
   readonly #slicer: TimeSlicer;
   /** Partitions whose cached events have yet to be delivered. */
   readonly #behind = new Set<number>();
-  #purgeTimer: Timer | undefined;
+  #purging = new AbortController();
   #hasResumed = false;
   #leaseChanges = 0;
   /** True if the lease lapsed before this member had written its events, until it resumes its work. */
   #hasLateEvents = false;
 
-  constructor(options: FleetWorkOptions) {
+  constructor(options: PartitionWorkOptions) {
     this.#options = options;
     this.#cache = new EventCache(options.clock);
     this.#slicer = new TimeSlicer(options.clock);
@@ -76,18 +77,18 @@ export class FleetWork implements MemberWork {
   }
 
   leaseChanged(isValid: boolean): void {
-    const { membership, fleet } = this.#options;
+    const { membership, scheduler } = this.#options;
     // Nothing expires during an outage, because no member may have acted on it.
-    this.#purgeTimer?.cancel();
+    this.#purging.abort();
     this.#hasResumed = false;
     this.#leaseChanges += 1;
     this.#options.onLeaseChange();
     if (!isValid) {
       this.#hasLateEvents ||= this.#options.eventLog.hasUnwritten();
-      fleet.leaseChanged();
+      scheduler.leaseChanged();
       return;
     }
-    this.#schedulePurge();
+    this.#startPurging();
     this.start(membership.partitions);
     void this.#resume(this.#leaseChanges);
   }
@@ -107,14 +108,14 @@ export class FleetWork implements MemberWork {
   stop(partitions: readonly number[]): void {
     const stopped = new Set(partitions);
     const isStopped = (identity: Identity) => stopped.has(partitionOf(identity));
-    this.#options.fleet.dropUnassigned(isStopped);
+    this.#options.scheduler.dropUnassigned(isStopped);
     this.#options.confirmations.forget(isStopped);
     this.#options.updater?.forget(isStopped);
   }
 
   busy(): ReadonlySet<number> {
-    const { fleet, updater } = this.#options;
-    return new Set([...fleet.leaving, ...(updater?.leaving ?? [])].map(partitionOf));
+    const { scheduler, updater } = this.#options;
+    return new Set([...scheduler.leaving, ...(updater?.leaving ?? [])].map(partitionOf));
   }
 
   flush(): Promise<void> {
@@ -134,7 +135,7 @@ export class FleetWork implements MemberWork {
   }
 
   async #resume(leaseChanges: number): Promise<void> {
-    const { refreshPause, fleet, clock } = this.#options;
+    const { refreshPause, scheduler, clock } = this.#options;
     if (leaseChanges !== this.#leaseChanges) return;
     try {
       await refreshPause();
@@ -146,7 +147,7 @@ export class FleetWork implements MemberWork {
       if (leaseChanges !== this.#leaseChanges) return;
       this.#hasResumed = true;
       this.#hasLateEvents = false;
-      fleet.leaseChanged();
+      scheduler.leaseChanged();
     });
   }
 
@@ -161,18 +162,19 @@ export class FleetWork implements MemberWork {
     }
   }
 
-  #schedulePurge(): void {
+  #startPurging(): void {
     const { clock, staleness } = this.#options;
-    this.#purgeTimer = clock.setTimer(purgeIntervalMs, () => {
+    this.#purging = new AbortController();
+    const { signal } = this.#purging;
+    void repeat({ clock, signal }, { everyMs: purgeIntervalMs, waitsFirst: true }, () => {
       for (const partition of allPartitions) {
         void this.#slicer.run(() => this.#cache.purge(partition, (at) => staleness.isStale(at)));
       }
-      this.#schedulePurge();
     });
   }
 }
 
-/** The work of the only instance. Its partitions never move, so its fleet needs no restriction. */
+/** The work of the only instance. Its partitions never move, so its scheduler needs no restriction. */
 export const soleWork: MemberWork = {
   canWork: () => true,
   leaseChanged: () => {},

@@ -1,4 +1,9 @@
 // Tracks this member's partitions through takeover and handover, and decides what each heartbeat claims and releases.
+//
+// A partition is RESTORING while its state is loaded, and then OWNED. To hand it over, the member keeps it DRAINING
+// until its runs have ended and its state is stored, and RELEASING until a heartbeat has freed it. It becomes LOST if
+// its lease is revoked, and is not claimed again until its runs have ended. For example, when a second member joins,
+// half of the first one's partitions drain and are released.
 
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { allPartitions } from '../model/partition.js';
@@ -19,10 +24,6 @@ export interface PartitionHandler {
   forget(partitions: readonly number[]): void;
 }
 
-/**
- * A partition normally passes through RESTORING, OWNED, DRAINING and RELEASING. It becomes LOST if its lease is revoked,
- * and is not claimed again until its runs have ended.
- */
 type Phase = 'RESTORING' | 'OWNED' | 'DRAINING' | 'RELEASING' | 'LOST';
 
 export class Partitions {

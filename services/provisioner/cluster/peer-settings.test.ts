@@ -38,7 +38,6 @@ it('reports other files, other values of a secret, and a member that does not pu
 
 it.for([
   [{ secret_file: 'false', hold: 'other' }, []],
-  [{}, ['member b runs an older release; upgrade it']],
   [{ secret_file: 'true' }, ['member b has pw in its secrets_dir; move it out first']],
   [{ secret_file: 'false', digest_key_file: 'other' }, ['members a and b differ in digest_key_file']],
   [{ secret_file: 'false', publish: 'off' }, ['members a and b differ in publish']],

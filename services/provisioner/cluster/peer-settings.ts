@@ -1,8 +1,8 @@
 // Compares the other members' settings with this member's, and logs the differences.
 
-import { type Clock, sleep, waitAtMost } from '../../../shared/async/clock.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
+import { sleep, waitAtMost } from '../../../shared/async/clock.js';
 import type { Member } from '../model/member.js';
+import type { Runtime } from '../model/runtime.js';
 import type { Membership } from './membership.js';
 
 /** A digest of each setting's value, by the setting's name. */
@@ -22,7 +22,7 @@ export const profileParts = 'profiles/';
 /** If a member is asked about a secret, this entry is "true" or "false" for whether its secrets_dir has that name. */
 export const secretFile = 'secret_file';
 
-export interface PeerSettingsOptions {
+export interface PeerSettingsOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly membership: Pick<Membership, 'view' | 'self' | 'onChange'>;
   /** True if the profiles come from the store. */
   readonly isPublishing: boolean;
@@ -30,8 +30,6 @@ export interface PeerSettingsOptions {
   readonly digest: (peerToken: string) => Promise<SettingDigests>;
   /** Returns another member's digests under its own peer token. */
   readonly fetch: (member: Member, secretName?: string) => Promise<SettingDigests>;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 interface Peer {
@@ -64,7 +62,7 @@ export class PeerSettings {
     return this.#peers.get(instance)?.differences ?? [];
   }
 
-  /** Returns undefined if the member has never answered. A release without GetSettings never does. */
+  /** Returns undefined if the member has never answered. */
   hasWebhook({ instance }: Member, name: string): boolean | undefined {
     const digests = this.#peers.get(instance)?.digests;
     return digests && webhookPrefix + name in digests;
@@ -89,43 +87,32 @@ export class PeerSettings {
 
   /** Compares settings now. Returns a line for each live member that is not shown to have the same values. */
   describeDifferences(settings: readonly string[]): Promise<string[]> {
-    return this.#describe(settings, (name) => settings.includes(name));
+    return this.#describe((name) => settings.includes(name));
   }
 
   /**
-   * Returns a line for each live member that prevents publishing and stored revocations: it does not answer, its release
-   * lacks them, or one of its settings differs. The profiles do not count, because members load them at different times.
+   * Returns a line for each live member that prevents publishing and stored revocations: it does not answer,
+   * or one of its settings differs. The profiles do not count, because members load them at different times.
    */
   describeObstacles(): Promise<string[]> {
-    return this.#describe(['publish'], (name) => name !== 'profiles');
+    return this.#describe((name) => name !== 'profiles');
   }
 
   /** Returns a line for each live member that is not shown to have this member's join rules. */
   describeJoinObstacles(): Promise<string[]> {
-    return this.#describe(['publish'], (name) => name.startsWith(joinPrefix));
+    return this.#describe((name) => name.startsWith(joinPrefix));
   }
 
   /** Returns a line for each live member that is not shown to be able to use a stored secret of this name. */
   describeSecretObstacles(secretName: string): Promise<string[]> {
-    return this.#describe(
-      [secretFile],
-      (name) => name === 'publish' || name === 'digest_key_file',
-      secretName,
-    );
+    return this.#describe((name) => name === 'publish' || name === 'digest_key_file', secretName);
   }
 
-  /** @param required the settings that an older release lacks */
-  async #describe(
-    required: readonly string[],
-    isCompared: (name: string) => boolean,
-    secretName?: string,
-  ): Promise<string[]> {
+  async #describe(isCompared: (name: string) => boolean, secretName?: string): Promise<string[]> {
     const { digest, fetch, membership } = this.#options;
     const lines = this.#livePeers().map(async (member) => {
       const theirs = await fetch(member, secretName).catch(() => undefined);
       if (theirs === undefined) return `member ${member.name} does not answer`;
-      if (!required.every((name) => name in theirs))
-        return `member ${member.name} runs an older release; upgrade it`;
       if (theirs[secretFile] === 'true')
         return `member ${member.name} has ${secretName} in its secrets_dir; move it out first`;
       const ours = await digest(member.peerToken);

@@ -24,7 +24,9 @@ function harness(
   const clock = new FakeClock();
   const sink = new RecordingSink();
   const polls: { fence: bigint; signal: AbortSignal }[] = [];
+  const closed = new AbortController();
   const confirmations = new Confirmations({
+    signal: closed.signal,
     clock,
     events: sink,
     timeoutMs: () => timeoutMs,
@@ -44,7 +46,7 @@ function harness(
     epoch: 'e1',
   } as const;
   confirmations.expect({ node, runId, configurationDigest: digest });
-  return { clock, sink, polls, confirmations, runId };
+  return { clock, sink, polls, confirmations, runId, closed };
 }
 
 const provisioned = { provisioned: true, fence: 7n };
@@ -158,9 +160,9 @@ describe('a node that reports', () => {
 
 describe('confirmations', () => {
   it('cancel their timers and polls when closed', () => {
-    const { confirmations, runId, clock, polls } = harness({ source: 'PROBED' });
+    const { closed, confirmations, runId, clock, polls } = harness({ source: 'PROBED' });
     confirmations.runEnded(runId, provisioned);
-    confirmations.close();
+    closed.abort();
     expect(clock.pendingTimers).toBe(0);
     expect(polls[0]?.signal.aborted).toBe(true);
   });

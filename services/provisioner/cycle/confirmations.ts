@@ -1,14 +1,20 @@
-// Waits for each run's confirmation, independently of hosts, holds and workers. It holds only timers and polls; the
-// results are in the node records.
+// Waits for each run's confirmation, independently of hosts, holds and workers. It holds the expected digests, timers
+// and polls; the results are in the node records.
+//
+// A run is expected from just before Configure, because a fast node can report before the run has ended. The timeout
+// starts when the run ends. For example, a node that restarts and reports the run's ID and digest in time gets
+// NODE_CONFIRMED, and one that is silent or reports another digest gets CONFIRMATION_MISSED. A node that does not
+// report to discovery is polled instead.
 
-import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type { Timer } from '../../../shared/async/clock.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { WithServiceProblems } from '../../../shared/model/installation.js';
 import { isCallHome } from '../../../shared/model/route.js';
-import type { EventSink, SentConfiguration } from '../model/event.js';
+import type { SentConfiguration } from '../model/event.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
 import type { SightedNode } from '../model/node-event.js';
 import { awaitsResult, type NodeRecord } from '../model/node-record.js';
+import type { Runtime } from '../model/runtime.js';
 
 /** The data needed to match or poll for a run's confirmation. */
 export interface PendingConfirmation {
@@ -46,9 +52,7 @@ export type PollConfirmation = (
   signal: AbortSignal,
 ) => Promise<WithServiceProblems | undefined>;
 
-export interface ConfirmationsOptions {
-  readonly clock: Clock;
-  readonly events: EventSink;
+export interface ConfirmationsOptions extends Pick<Runtime, 'clock' | 'events' | 'signal'> {
   readonly pollConfirmation: PollConfirmation;
   /** Returns the confirmation timeout, measured from the end of the run. See {@link confirmTimeoutMs}. */
   readonly timeoutMs: () => number;
@@ -82,6 +86,7 @@ export class Confirmations {
 
   constructor(options: ConfirmationsOptions) {
     this.#options = options;
+    options.signal.addEventListener('abort', () => this.forget(() => true));
   }
 
   /** Number of awaited confirmations, including those of runs in progress. Takes linear time. */
@@ -180,11 +185,6 @@ export class Confirmations {
   /** Stops waiting for the runs of nodes that move to another member. */
   forget(matches: (identity: Identity) => boolean): void {
     for (const { runId, node } of this.#pending.values()) if (matches(node.identity)) this.cancel(runId);
-  }
-
-  /** Cancels all timers and polls. */
-  close(): void {
-    this.forget(() => true);
   }
 
   #whenOwned(pending: Pending, action: () => void): void {

@@ -1,9 +1,9 @@
 // Finds a node's known credentials, and rates them by their faults and by how much of their lifetime has passed.
 
 import { type Credential, earliestExpiry } from '../../../shared/model/installation.js';
+import { isEstimate } from './compat/older-agents.js';
 import { type CredentialFault, faultOf } from './node-condition.js';
 import { installedRun, type NodeRecord, type RecordedUpdate } from './node-record.js';
-import { isEstimate } from './older-agents.js';
 import { createdAt } from './run-id.js';
 
 /** A renewal is due by two thirds of the lifetime, so it has had half of the remaining time by then. */

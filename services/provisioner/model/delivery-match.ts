@@ -9,17 +9,17 @@ import {
   type Installation,
 } from '../../../shared/model/installation.js';
 import { withAgentState } from './agent-upgrade.js';
-import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from './delivery.js';
-import { describeCredentials, type IssuedCertificate } from './issued-certificate.js';
-import { isRenewable } from './node-condition.js';
-import { installedRun, lastDeliveredRun, type NodeRecord, type RecordedInstallation } from './node-record.js';
 import {
   inferCredentials,
   isEstimate,
   lastKnownDelivery,
   mayBePrunedRenewal,
   type NodeCredentials,
-} from './older-agents.js';
+} from './compat/older-agents.js';
+import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from './delivery.js';
+import { describeCredentials, type IssuedCertificate } from './issued-certificate.js';
+import { isRenewable } from './node-condition.js';
+import { installedRun, lastDeliveredRun, type NodeRecord, type RecordedInstallation } from './node-record.js';
 
 /** What a node says that it has. */
 export interface NodeReport {

@@ -97,7 +97,7 @@ interface UpdateEvent<Type> {
   readonly renewal: boolean;
 }
 
-/** The fleet publishes host events, RUN_STARTED and RUN_FINISHED. The run publishes step events. */
+/** The scheduler publishes host events, RUN_STARTED and RUN_FINISHED. The run publishes step events. */
 export type ProvisioningEvent = EventDetails & {
   /** The node after the event. It is added on the way to the event log, so other sinks never see it. */
   readonly node?: NodeSummary | 'DELETED' | undefined;

@@ -6,13 +6,19 @@ import type { NodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import type { DownloadProgress } from '../../../shared/model/agent-upgrade.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { WithServiceProblems } from '../../../shared/model/installation.js';
+import type { SecretUse } from '../../../shared/model/node-files.js';
+import type { Payload } from '../../../shared/model/payload.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { SshPublicKey } from '../../../shared/trust/ssh.js';
 import type { KeyRefusal } from './binding.js';
-import type { Configuration } from './configuration.js';
 import type { Inventory } from './inventory.js';
 import type { TpmChallenge, TpmKeys } from './tpm.js';
+
+/** The payload as the provisioner sends it. */
+export interface Configuration extends Payload {
+  readonly secrets?: (SecretUse & { readonly salt: Buffer }) | undefined;
+}
 
 /** The features that an agent supports. */
 export interface NodeFeatures {

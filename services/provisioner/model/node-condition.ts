@@ -8,10 +8,10 @@ import {
   isBroken,
   isNotYetValid,
 } from '../../../shared/model/installation.js';
+import { isEstimate } from './compat/older-agents.js';
 import { hasUncertainFiles, uncertainFilesMessage } from './failed-update.js';
 import { isWithin } from './node-past.js';
 import { type Assessment, installedRun, type NodeRecord, type RenewalFailure } from './node-record.js';
-import { isEstimate } from './older-agents.js';
 
 export type CredentialFault = 'MISSING' | 'KEY_MISMATCH' | 'NOT_YET_VALID' | 'EXPIRED';
 

@@ -1,4 +1,4 @@
-// Defines the discovery events that the fleet handles.
+// Defines the discovery events that the scheduler handles.
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';

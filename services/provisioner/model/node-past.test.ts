@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
-import { FleetHarness, failure, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
+import { failure, provisioned, SchedulerHarness } from '../../../test/support/harnesses/scheduler-harness.js';
 import { boot, identity, provisionedEvent, sighted } from '../../../test/support/node-events.js';
 import { takenOver } from '../state/records/changes.js';
 import { isUpgradedBoot, recentReturns, upgradedFrom } from './node-past.js';
@@ -9,7 +9,7 @@ import type { Outcome } from './outcome.js';
 const a = identity('a');
 const hourMs = 3_600_000;
 
-class Node extends FleetHarness {
+class Node extends SchedulerHarness {
   #boots = 0;
 
   get record() {
@@ -112,7 +112,12 @@ describe('consecutive upgrades', () => {
   it('are cleared when an operator provisions the node', async () => {
     const node = new Node();
     await node.upgrade('1.0');
-    node.fleet.requests.provision({ identity: a, by: 'ops', force: false, identified: sighted(a, 2).node });
+    node.scheduler.requests.provision({
+      identity: a,
+      by: 'ops',
+      force: false,
+      identified: sighted(a, 2).node,
+    });
     expect(node.runs.last.task.upgradedFrom).toEqual([]);
   });
 
@@ -164,7 +169,7 @@ describe.each([
     await node.run(outcome);
     const next = await node.successor(afterMs);
     next.intake.handle(sighted(a, 1));
-    expect(next.fleet.hostReader.get(a)).toMatchObject({ state, until: next.clock.now() + leftMs });
+    expect(next.scheduler.hostReader.get(a)).toMatchObject({ state, until: next.clock.now() + leftMs });
     await next.clock.advance(leftMs);
     next.intake.handle(sighted(a, 1));
     expect(next.ran).toEqual([a]);

@@ -311,7 +311,7 @@ export interface NodeRecord {
   readonly admittedAt?: number | undefined;
   /** Updated when the host is queued or released, not at every sighting. */
   readonly lastSightedAt?: number | undefined;
-  /** Set while the fleet has released the host. */
+  /** Set while the scheduler has released the host. */
   readonly released?: { readonly cause: ReleaseCause; readonly at: number } | undefined;
   /** Set if a provisioning loop was detected since the last run started. */
   readonly loop?: { readonly times: number; readonly withinMs: number } | undefined;

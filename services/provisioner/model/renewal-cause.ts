@@ -2,8 +2,8 @@
 
 import type { Credential, CredentialKind } from '../../../shared/model/installation.js';
 import type { Approval } from './ca-approvals.js';
+import { isEstimate, type NodeCredentials } from './compat/older-agents.js';
 import { type CredentialFault, faultOf, isRenewable } from './node-condition.js';
-import { isEstimate, type NodeCredentials } from './older-agents.js';
 
 export type RenewalCause = CredentialFault | 'CA_ROTATED' | 'DUE' | 'REQUESTED';
 

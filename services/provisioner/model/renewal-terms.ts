@@ -16,10 +16,10 @@ import {
   tlsIdOf,
   tlsRequestsOf,
 } from './certificate-request.js';
+import { guessTerms } from './compat/older-agents.js';
 import { type CredentialTerms, credentialIdsOf, type Delivery, hasKnownFiles, termsOf } from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import type { RenewalFailure } from './node-record.js';
-import { guessTerms } from './older-agents.js';
 
 export interface RenewalTerms {
   readonly terms: CredentialTerms;

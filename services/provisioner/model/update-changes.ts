@@ -2,6 +2,7 @@
 
 import type { Credential, CredentialKind } from '../../../shared/model/installation.js';
 import { type CredentialId, credentialId } from '../../../shared/model/installation.js';
+import { keepableCredentials } from './compat/older-agents.js';
 import {
   continuedCertificates,
   coversAgentRelease,
@@ -12,7 +13,6 @@ import {
 } from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import { faultOf } from './node-condition.js';
-import { keepableCredentials } from './older-agents.js';
 
 /** Each list is sorted. */
 export interface PathChanges {

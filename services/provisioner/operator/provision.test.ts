@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import { FakeNode } from '../../../test/support/fakes/fake-node-agent.js';
-import { FleetHarness, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
+import { provisioned, SchedulerHarness } from '../../../test/support/harnesses/scheduler-harness.js';
 import { sighted } from '../../../test/support/node-events.js';
 import { type ProvisionRequest, provision } from './provision.js';
 
 const address = '192.0.2.1:7430';
 
-class Harness extends FleetHarness {
+class Harness extends SchedulerHarness {
   readonly node = new FakeNode(this.clock);
 
   request(overrides: Partial<ProvisionRequest> = {}): Promise<void> {
     const options = {
-      operatorRequests: this.fleet.requests,
-      hostReader: this.fleet.hostReader,
+      operatorRequests: this.scheduler.requests,
+      hostReader: this.scheduler.hostReader,
       dial: this.node.dial,
       firstContact: this.node.firstContact,
       networks: [],
@@ -26,7 +26,7 @@ class Harness extends FleetHarness {
 
   sight(): void {
     const { bootId } = this.node;
-    this.fleet.handle(sighted(this.node.identity, 1, { bootId }));
+    this.scheduler.handle(sighted(this.node.identity, 1, { bootId }));
   }
 }
 
@@ -113,17 +113,17 @@ describe('provision fails', () => {
 
   test('if the provisioner is paused before or while the node is identified', async () => {
     const harness = new Harness();
-    harness.fleet.pause();
+    harness.scheduler.pause();
     await expect(harness.request({ address })).rejects.toMatchObject({ kind: 'NOT_NOW', reason: 'PAUSED' });
     expect(harness.node.calls).toEqual([]);
-    harness.fleet.resume();
-    harness.node.onCall = () => harness.fleet.pause();
+    harness.scheduler.resume();
+    harness.node.onCall = () => harness.scheduler.pause();
     await expect(harness.request({ address })).rejects.toMatchObject({ reason: 'PAUSED' });
   });
 
   test('if the queue is full', async () => {
     const harness = new Harness({ queueLimit: 1 });
-    for (const name of ['busy', 'waits']) harness.fleet.handle(sighted(name));
+    for (const name of ['busy', 'waits']) harness.scheduler.handle(sighted(name));
     await expect(harness.request({ address })).rejects.toMatchObject({
       kind: 'QUEUE_FULL',
       reason: 'QUEUE_FULL',

@@ -107,7 +107,7 @@ function checkMode(identity: Identity, provisioning: boolean): void {
   throw new ControlError('NOT_NOW', 'NOT_PROVISIONING', message);
 }
 
-/** @throws ControlError if the fleet rejected the request */
+/** @throws ControlError if the scheduler rejected the request */
 function throwIfRejected(
   result: RejectReason | 'NOT_IDENTIFIED' | 'DONE' | undefined,
   identity: Identity,
@@ -127,6 +127,6 @@ function throwIfRejected(
         `cannot queue ${identity}: the queue is full; retry later, or raise queue_limit`,
       );
     case 'NOT_IDENTIFIED':
-      throw new Error(`the fleet requires identification of ${identity}, which was already identified`);
+      throw new Error(`the scheduler requires identification of ${identity}, which was already identified`);
   }
 }

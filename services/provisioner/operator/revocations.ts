@@ -2,7 +2,8 @@
 // so merging in both directions also covers an outage or a restore of the store.
 
 import { z } from 'zod';
-import { type Clock, sleep, waitAtMost } from '../../../shared/async/clock.js';
+import { waitAtMost } from '../../../shared/async/clock.js';
+import { repeat } from '../../../shared/async/repeat.js';
 import { messageOf } from '../../../shared/errors.js';
 import {
   maxRevocations,
@@ -10,18 +11,17 @@ import {
   sha256Pattern,
 } from '../../../shared/trust/stored-revocations.js';
 import type { RevocationReach, Sightings } from '../cycle/sightings/sightings.js';
-import type { EventSink } from '../model/event.js';
 import type { RevocationKind } from '../model/revocation.js';
+import type { Runtime } from '../model/runtime.js';
 import type { KeyedStore } from '../state/store/keyed-store.js';
+import { Space } from '../state/store/space.js';
 
-export interface RevocationsOptions {
+export interface RevocationsOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly kind: RevocationKind;
-  readonly store: Pick<KeyedStore, 'list' | 'put'>;
+  readonly store: KeyedStore;
   /** The hashes that this process refuses. Undefined if it checks no certificates, or no tokens. */
   readonly enforced: { add(hash: string, at: number): unknown } | undefined;
   readonly discovery: Pick<Sightings, 'sendRevocations' | 'describeObstacles'>;
-  readonly events: EventSink;
-  readonly clock: Clock;
 }
 
 /** `name` is empty for a token, and `at` is in Unix milliseconds. A hash with an unreadable value is still revoked. */
@@ -72,23 +72,19 @@ export class Revocations {
       if (!missing.delete(key) && sha256Pattern.test(key)) this.#add(key, revocationSchema.parse(value));
     }
     for (const [hash, value] of missing) {
-      const { status } = await store.put(space, hash, value, { ifVersion: null });
+      const isNew = await new Space(store, space, revocationSchema).at(hash).create(value);
       // Only one member's write succeeds. A restore that lost the entry has also lost its event.
-      if (status === 'OK') this.#announce(hash, value);
+      if (isNew) this.#announce(hash, value);
     }
   }
 
   /** Polls until the signal is aborted. The loops are separate, so that a stalled store does not delay discovery. */
   watch(signal: AbortSignal): void {
-    const repeat = async (work: () => Promise<unknown>) => {
-      // The store reports its own failures.
-      while (!signal.aborted)
-        await sleep(this.#options.clock, intervalMs, signal)
-          .then(work)
-          .catch(() => {});
-    };
-    void repeat(() => this.sync());
-    void repeat(() => this.#publish());
+    const runtime = { clock: this.#options.clock, signal };
+    const schedule = { everyMs: intervalMs, waitsFirst: true };
+    // The store reports its own failures.
+    void repeat(runtime, schedule, () => this.sync().catch(() => {}));
+    void repeat(runtime, schedule, () => this.#publish().catch(() => {}));
   }
 
   /** Refuses the hashes at once, even if the store is unavailable. Never rejects. */

@@ -1,12 +1,10 @@
 // Makes a provisioner a member of its cluster. Without `cluster.url`, it is the only member and forwards nothing.
 
 import { hostname } from 'node:os';
-import type { Clock } from '../../../shared/async/clock.js';
 import { insecureNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
 import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { formatHostPort, parseHostPort, parseIp } from '../../../shared/net/addresses.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../shared/telemetry/metrics.js';
 import { clusterApi, type MemberParts } from '../api/cluster/cluster-api.js';
 import { peerService } from '../api/cluster/peer-service.js';
@@ -20,19 +18,18 @@ import { WebhookOwners } from '../cluster/webhook-owners.js';
 import type { ProvisionerConfig } from '../config.js';
 import type { ProfileSource } from '../content/profiles/profile-source.js';
 import { hasSecretFile } from '../content/profiles/secrets/read.js';
+import type { Runtime } from '../model/runtime.js';
 import type { SurveyPeers } from '../monitoring/selection/coverage.js';
 import type { OwnershipStore } from '../state/store/ownership-store.js';
 import { digestSettings } from './shared-settings.js';
 import type { Trust } from './trust.js';
 
-export interface ClusterContext {
+export interface ClusterContext extends Pick<Runtime, 'clock' | 'log'> {
   readonly store: OwnershipStore;
   readonly instance: string;
   readonly trust: Trust;
   readonly profiles: ProfileSource | undefined;
   readonly metrics: Metrics;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 export interface OpenCluster {

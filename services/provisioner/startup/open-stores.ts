@@ -1,9 +1,8 @@
 // Opens the provisioner's storage. No other code depends on which implementation it gets.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
 import { eventEncoder } from '../api/convert-event.js';
 import type { ProvisionerConfig } from '../config.js';
+import type { Runtime } from '../model/runtime.js';
 import { loggedProgress } from '../restore/logged-progress.js';
 import { loadPendingRestore } from '../restore/pending-restore.js';
 import type { MemberConfig } from '../settings/cluster.js';
@@ -13,10 +12,10 @@ import { SharedEventLog } from '../state/events/log/shared-event-log.js';
 import { SilentMemberGaps } from '../state/events/log/shared-gaps.js';
 import type { DatabaseHealth } from '../state/store/database-health.js';
 import type { KeyedStore } from '../state/store/keyed-store.js';
+import { olderRolloutConverter } from '../state/store/local/compat/older-rollouts.js';
 import { copyIdOf } from '../state/store/local/copy-id.js';
 import { HighWaterMarkWriter, readHighWaterMark } from '../state/store/local/high-water-mark.js';
 import { hasKeyedJournal, openKeyedJournal } from '../state/store/local/keyed-journal.js';
-import { olderRolloutConverter } from '../state/store/local/older-rollouts.js';
 import { hasEmbeddedLog, logFolderOf, openStore } from '../state/store/local/open.js';
 import { LocalOwnershipStore } from '../state/store/local/ownership.js';
 import { PauseFile } from '../state/store/local/pause-file.js';
@@ -50,9 +49,7 @@ export interface Stores {
   close(): Promise<void>;
 }
 
-export interface StoreContext {
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface StoreContext extends Pick<Runtime, 'clock' | 'log'> {
   /** This provisioner's instance ID. */
   readonly instance: string;
 }

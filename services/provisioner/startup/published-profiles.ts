@@ -1,27 +1,25 @@
 // Opens the profiles of a site that publishes them, and builds the publisher, the changes and the secrets' commands.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Publishing } from '../api/revision-service.js';
 import type { ProvisionerConfig } from '../config.js';
 import { ProfileSource } from '../content/profiles/profile-source.js';
 import { SecretStore } from '../content/profiles/secrets/secret-store.js';
 import { siteFeatures } from '../content/profiles/warnings.js';
 import type { OperatorPause } from '../cycle/queue/pause.js';
+import type { Runtime } from '../model/runtime.js';
 import type { KeyedStore } from '../state/store/keyed-store.js';
 import { ChangeStore } from '../updates/changes/change-store.js';
 import { Changes } from '../updates/changes/changes.js';
 import type { ChangeContext } from '../updates/changes/context.js';
 import { PublishedOrigin } from '../updates/revisions/published-origin.js';
 import { Publisher, type PublisherOptions } from '../updates/revisions/publisher.js';
-import { RevisionStore } from '../updates/revisions/revision-store.js';
+import type { RevisionStore } from '../updates/revisions/revision-store.js';
 import { SecretCommands, type SecretCommandsOptions } from '../updates/secrets/secret-commands.js';
 
-export interface PublishedSite {
+export interface PublishedSite extends Pick<Runtime, 'clock' | 'log'> {
   readonly keyedStore: KeyedStore;
+  readonly revisions: RevisionStore;
   readonly logId: () => string;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 interface PublishingParts
@@ -45,9 +43,8 @@ export interface PublishedProfiles {
 /** Does no I/O. */
 export async function openPublishedProfiles(
   config: ProvisionerConfig,
-  { keyedStore, ...site }: PublishedSite,
+  { keyedStore, revisions: store, ...site }: PublishedSite,
 ): Promise<PublishedProfiles> {
-  const store = new RevisionStore(keyedStore);
   const secrets = new SecretStore(keyedStore, config.digestKey, site.logId);
   const common = {
     ...site,

@@ -58,7 +58,7 @@ export async function digestSettings(
     const { name, url, format, interval, types, outcomes, secret_file: file } = webhook;
     const keys = (await readKeys(file).catch(() => [])).map((each) => each.toString('hex'));
     const headers = Object.entries(await readHeaders(webhook.headers).catch(() => ({}))).sort();
-    // Empty for a webhook that an earlier release accepts, so that both releases compute the same digest.
+    // Members of adjacent releases must compute the same digest, so a webhook without these adds nothing.
     const extras = [...headers, ...(format === 'slack' ? [format, interval] : [])];
     return [
       webhookPrefix + name,

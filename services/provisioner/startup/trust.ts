@@ -1,12 +1,11 @@
 // Loads the provisioner's certificates, keys, tokens and secrets at startup, and reports all problems together.
 
-import type { Clock } from '../../../shared/async/clock.js';
 import { ConfigError, collectProblems, type Problem } from '../../../shared/config-error.js';
 import { warnIfWorldReadable } from '../../../shared/files/world-readable.js';
 import { loadTls, type Tls } from '../../../shared/grpc/server/load-tls.js';
 import { memoizeLast } from '../../../shared/memoize-last.js';
 import { parseHostPort } from '../../../shared/net/addresses.js';
-import { type Logger, silentLogger } from '../../../shared/telemetry/logger.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { openStatementFile, type StatementFile } from '../../../shared/tls/ca-statement-file.js';
 import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
 import { keysOf } from '../../../shared/trust/ca-statement.js';
@@ -26,6 +25,7 @@ import { TokenFile } from '../content/tokens/token-file.js';
 import type { Enrolment } from '../cycle/run/run-context.js';
 import { TpmList } from '../identity/attestation/tpm-list.js';
 import { JoinRules } from '../identity/join/join-rules.js';
+import type { Runtime } from '../model/runtime.js';
 import type { CredentialName } from '../monitoring/metrics/metrics.js';
 import type { StaleFile } from '../monitoring/status/credentials.js';
 import { checkSecretFiles } from '../monitoring/webhooks/secret-files.js';
@@ -60,9 +60,7 @@ export interface Trust {
 /** The source that a ConfigError names. */
 const source = 'the configuration of provisioner';
 
-export interface TrustOptions {
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface TrustOptions extends Pick<Runtime, 'clock' | 'log'> {
   /** Also rejects the faults of the node CA with which a service still starts. */
   readonly strict?: boolean;
 }

@@ -1,7 +1,6 @@
 // Starts the periodic tasks that detect and announce the site's problems.
 
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
+import { repeat } from '../../../shared/async/repeat.js';
 import type { ProvisionerConfig } from '../config.js';
 import type { ProfileSource } from '../content/profiles/profile-source.js';
 import type { PresenceProbe } from '../cycle/node-client/presence.js';
@@ -9,6 +8,7 @@ import type { NodeKeys } from '../identity/bindings/node-keys.js';
 import { type IssuedTokens, maxIssuedTokens } from '../identity/tokens/issued-tokens.js';
 import type { EventSink } from '../model/event.js';
 import { partitionCount } from '../model/partition.js';
+import type { Runtime } from '../model/runtime.js';
 import { ProblemAnnouncer } from '../monitoring/problems/announcer.js';
 import type { BackupProbe } from '../monitoring/problems/backup-probe.js';
 import type { ExpiryProbe } from '../monitoring/problems/expiry-probe.js';
@@ -37,7 +37,7 @@ interface WatchedProvisioner {
   readonly rolloutSite: { readonly presence: PresenceProbe };
 }
 
-export interface ProblemContext {
+export interface ProblemContext extends Pick<Runtime, 'clock' | 'log'> {
   readonly provisioner: WatchedProvisioner;
   readonly expiries: ExpiryProbe;
   readonly storeProbe: StoreProbe;
@@ -46,8 +46,6 @@ export interface ProblemContext {
   readonly webhooks: Webhooks;
   readonly cluster: OpenCluster;
   readonly trust: Trust;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 /** These problems stop the webhooks, so they are posted to chat directly. */
@@ -57,15 +55,12 @@ const directKinds = ['STORE_UNWRITABLE', 'ORIGINAL_RUNNING'];
 export function watchProblems(config: ProvisionerConfig, context: ProblemContext, signal: AbortSignal): void {
   const { provisioner, expiries, storeProbe, webhooks, cluster, trust, clock, log } = context;
   const { overview, events } = provisioner;
-  const every = async (intervalMs: number, task: () => Promise<unknown>) => {
-    while (!signal.aborted) {
-      await task().catch((err: unknown) => {
-        if (err instanceof StoreError || signal.aborted) return;
-        log.error({ event: 'problem_check_failed', err }, "cannot check the site's problems");
-      });
-      await sleep(clock, intervalMs, signal).catch(() => {});
-    }
+  const report = (err: unknown) => {
+    if (err instanceof StoreError || signal.aborted) return;
+    log.error({ event: 'problem_check_failed', err }, "cannot check the site's problems");
   };
+  const every = (everyMs: number, task: () => Promise<unknown>) =>
+    void repeat({ clock, signal }, { everyMs }, () => task().catch(report));
   const announcer = new ProblemAnnouncer({
     store: storeProbe.keyed,
     member: config.member?.name ?? '',
@@ -77,25 +72,24 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
   const files = new Map(config.expiry_files.map((path) => [path, path]));
   if (trust.signing && config.jwt_signing_token) files.set('jwt_signing_token', config.jwt_signing_token);
   const { tls } = trust;
-  if (tls)
-    void every(15_000, () => expiries.readDiscoveries(overview.status().discoveries, tls.files.current));
-  void every(5_000, () => expiries.readFiles(files, log));
-  void every(2_000, () => storeProbe.poll());
-  void every(5_000, () => context.backups.poll());
+  if (tls) every(15_000, () => expiries.readDiscoveries(overview.status().discoveries, tls.files.current));
+  every(5_000, () => expiries.readFiles(files, log));
+  every(2_000, () => storeProbe.poll());
+  every(5_000, () => context.backups.poll());
   // A member must have a replaced database's lineage before its second heartbeat, or its peers take it for another site.
-  void every(1_000, () => context.lineage.sync());
-  void every(500, async () => webhooks.refresh());
-  void every(15_000, () => provisioner.rolloutSite.presence.poll());
-  void every(60_000, () => provisioner.issuedTokens.count());
+  every(1_000, () => context.lineage.sync());
+  every(500, async () => webhooks.refresh());
+  every(15_000, () => provisioner.rolloutSite.presence.poll());
+  every(60_000, () => provisioner.issuedTokens.count());
   const { operatorDirectory } = provisioner;
   if (operatorDirectory) {
-    void every(10_000, () => operatorDirectory.readFiles());
-    void every(1_000, () => operatorDirectory.poll());
+    every(10_000, () => operatorDirectory.readFiles());
+    every(1_000, () => operatorDirectory.poll());
   }
   // The metrics and the problems cannot wait for this.
-  void every(5_000, () => provisioner.health.current());
-  void every(5_000, () => announcer.announce());
-  void every(5_000, async () => {
+  every(5_000, () => provisioner.health.current());
+  every(5_000, () => announcer.announce());
+  every(5_000, async () => {
     announcer.observe(overview.status().problems);
     // In a database outage, no member has a lease, so each webhook's last owner posts.
     const assigned = webhooks.all.filter(({ name }) => cluster.webhooks.isAssigned(name));

@@ -1,27 +1,25 @@
 // Acknowledges check-ins to discovery once their effects are stored, so that the nodes stop repeating them. A lost
 // acknowledgement needs no retry, because the node's next repeat causes another.
 
-import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type { Timer } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
 import type { Identity } from '../../../shared/model/identity.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Sightings } from '../cycle/sightings/sightings.js';
 import type { SightedNode } from '../model/node-event.js';
 import { installedRun, isOpen } from '../model/node-record.js';
 import type { RenewalSite } from '../model/renewal-cause.js';
+import type { Runtime } from '../model/runtime.js';
 import type { NodeRecords, RecordedEventSource } from '../state/records/node-records.js';
 import { nextRenewal } from './renewals/next-renewal.js';
 
-export interface AcknowledgerOptions {
+export interface AcknowledgerOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly records: Pick<NodeRecords, 'get' | 'flush' | 'writeError'>;
-  readonly events: Pick<RecordedEventSource, 'committed'>;
+  readonly eventLog: Pick<RecordedEventSource, 'committed'>;
   readonly sightings: Pick<Sightings, 'acknowledge'>;
   /** Returns the nodes that were absent from a rollout. */
   readonly loadAbsent: () => Promise<ReadonlyMap<string, unknown>>;
   readonly renewalSite: () => RenewalSite;
   readonly owns: (identity: Identity) => boolean;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'debug'>;
 }
 
 /** The records are normally written within this time, so a batch causes few additional writes. */
@@ -35,10 +33,10 @@ export class Acknowledger {
   #timer: Timer | undefined;
   #absent: ReadonlyMap<string, unknown> = new Map();
   #absentLoadedAt = Number.NEGATIVE_INFINITY;
-  #isClosed = false;
 
   constructor(options: AcknowledgerOptions) {
     this.#options = options;
+    options.signal.addEventListener('abort', () => this.#timer?.cancel());
   }
 
   /** Call it when the node's record reflects its check-in. */
@@ -48,13 +46,8 @@ export class Acknowledger {
     this.#schedule();
   }
 
-  close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
-  }
-
   #schedule(): void {
-    if (this.#timer !== undefined || this.#isClosed || this.#pending.size === 0) return;
+    if (this.#timer !== undefined || this.#options.signal.aborted || this.#pending.size === 0) return;
     this.#timer = this.#options.clock.setTimer(lingerMs, () => void this.#runBatch());
   }
 
@@ -75,11 +68,11 @@ export class Acknowledger {
   }
 
   async #acknowledge(nodes: readonly SightedNode[]): Promise<void> {
-    const { records, events, sightings, owns } = this.#options;
+    const { records, eventLog, sightings, owns } = this.#options;
     await this.#refreshAbsent();
     const settled = nodes.filter((node) => !this.#needsCheckIn(node));
-    if (settled.length === 0 || this.#isClosed) return;
-    await events.committed();
+    if (settled.length === 0 || this.#options.signal.aborted) return;
+    await eventLog.committed();
     await records.flush();
     if (records.writeError !== undefined) return;
     // A member that loses a partition discards its unwritten records.

@@ -2,9 +2,10 @@
 
 import { deferrals } from '../../../shared/model/causes.js';
 import type { LastAttemptError, RunProgress } from '../cycle/run/progress.js';
-import type { RunResult, UpdateTask } from '../cycle/run/run.js';
+import type { RunResult } from '../cycle/run/run.js';
 import type { EventOf } from '../model/event.js';
 import type { Outcome } from '../model/outcome.js';
+import type { Update } from './steps/update-run.js';
 
 export type Finish = Pick<EventOf<'UPDATE_FINISHED'>, 'state'> &
   Partial<Pick<EventOf<'UPDATE_FINISHED'>, 'reason' | 'message' | 'profile' | 'revision'>>;
@@ -31,7 +32,7 @@ const siteWaits: Readonly<Record<string, string>> = {
 export function attemptOf(
   { outcome, lastStep }: RunResult,
   error: LastAttemptError | undefined,
-  kind: UpdateTask['kind'],
+  kind: Update['kind'],
   awaitsCheckIn: boolean,
 ): Attempt {
   // A renewal fails instead, so that the node's other credentials are renewed alone.
@@ -77,7 +78,7 @@ export function failed(reason: string, message: string): Finish {
   return { state: 'FAILED', reason, message };
 }
 
-function finishOf(outcome: Outcome, kind: UpdateTask['kind'], awaitsCheckIn: boolean): Finish {
+function finishOf(outcome: Outcome, kind: Update['kind'], awaitsCheckIn: boolean): Finish {
   if (awaitsCheckIn && outcome.kind === 'FAILED' && outcome.reason === 'UNREACHABLE')
     return failed(outcome.reason, `the node did not check in during the wait: ${outcome.message}`);
   switch (outcome.kind) {

@@ -45,7 +45,7 @@ test('1,000 nodes keep valid credentials through restarts and a week of outage, 
   const startProvisioner = () => {
     const started = new Updater({
       renewalSite: () => ({ approvedCas: {}, isEnrolmentClosed: false, endsWithCa: () => false }),
-      acknowledger: { add: () => {}, close: () => {} },
+      acknowledger: { add: () => {} },
       sightings: { upSince: () => 0 },
       reconnectTimeoutMs: 0,
       lateFailures: { count: async () => {} },
@@ -59,18 +59,19 @@ test('1,000 nodes keep valid credentials through restarts and a week of outage, 
       },
       bindingOf: () => ({ changedAt: 0, nodeKey }),
       tracker: new InstallationTracker({
+        signal: new AbortController().signal,
         records: { get: records.get, update: records.update.bind(records) },
         deliveries: { list: async () => [] },
         inspector: { inspect: async () => expect.fail() },
         assessor: { enqueue: () => {} },
         ...{ logId: () => '', owns: () => true, events: records, clock, log: silentLogger() },
       }),
-      startRun(task) {
+      startRun(task, update) {
         const run = new FakeRun(task);
         const hour = Math.floor(clock.monotonic() / hourMs);
         perHour.set(hour, (perHour.get(hour) ?? 0) + 1);
         Object.assign(nodeOf(task.node.identity), issue(), {
-          updateRunId: task.update?.runId,
+          updateRunId: update.runId,
           hasReported: false,
         });
         run.end({ kind: 'PROVISIONED', unsettled: false });

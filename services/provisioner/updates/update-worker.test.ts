@@ -5,10 +5,10 @@ import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { FakeRecords } from '../../../test/support/fakes/fake-records.js';
 import { FakeRuns } from '../../../test/support/fakes/fake-runs.js';
-import type { UpdateOutcome } from '../cycle/run/run.js';
 import { awaitsProof } from '../model/agent-upgrade.js';
 import type { Outcome } from '../model/outcome.js';
 import { upgradeReported } from '../state/records/apply-agent-upgrade.js';
+import type { UpdateOutcome } from './steps/update-run.js';
 import { UpdateWorker } from './update-worker.js';
 
 const identity = 'n1' as Identity;

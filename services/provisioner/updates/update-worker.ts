@@ -1,31 +1,37 @@
 // Runs the open update and renewal in one node's record, and awaits their results. It alone enforces an update's
 // deadline and cancellation.
+//
+// An update is PENDING until an attempt has a result. It ends there as UNCHANGED or FAILED, or is SENT once the node
+// has accepted it. The node's report then makes it CONFIRMED or FAILED. For example, the update of a node that is
+// switched off stays PENDING until its deadline, and then fails. The state is in the record, so the node's next owner
+// continues from it.
 
 import { backoffMs } from '../../../shared/async/backoff.js';
-import type { Clock, Timer } from '../../../shared/async/clock.js';
-import type { Random } from '../../../shared/async/random.js';
+import type { Timer } from '../../../shared/async/clock.js';
 import type { Semaphore } from '../../../shared/async/semaphore.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { RunProgress } from '../cycle/run/progress.js';
-import type { RunInProgress, StartRun, UpdateOutcome, UpdateTask } from '../cycle/run/run.js';
+import type { RunInProgress, RunTask } from '../cycle/run/run.js';
 import { activeDownload, isProving, sendDeadline, yieldsToRenewals } from '../model/agent-upgrade.js';
-import type { EventSink } from '../model/event.js';
 import type { RecordedUpdate, RecordOf } from '../model/node-record.js';
 import { isOpen } from '../model/node-record.js';
 import type { CancelCause } from '../model/outcome.js';
+import type { Runtime } from '../model/runtime.js';
 import { downloadAwaited } from '../state/records/apply-agent-upgrade.js';
 import { renewalsWait } from '../state/records/apply-update-event.js';
 import type { NodeRecords } from '../state/records/node-records.js';
 import { type Attempt, attemptOf, expiryOf, type Finish, failed } from './attempt.js';
 import type { InstallationTracker } from './installations/tracker.js';
+import type { StartUpdate } from './steps/sequences.js';
+import type { Update, UpdateOutcome } from './steps/update-run.js';
 
-export interface UpdateWorkerOptions {
+export interface UpdateWorkerOptions extends Pick<Runtime, 'clock' | 'random' | 'events'> {
   readonly recordOf: RecordOf;
   readonly records: Pick<NodeRecords, 'update'>;
-  readonly startRun: StartRun<UpdateOutcome>;
+  readonly startRun: StartUpdate;
   /** Separate, so that an operator's update never waits behind many renewals. */
-  readonly slots: Readonly<Record<UpdateTask['kind'], Semaphore>>;
+  readonly slots: Readonly<Record<Update['kind'], Semaphore>>;
   readonly tracker: Pick<InstallationTracker, 'follow'>;
   /** Returns false while this member must not act on the node. */
   readonly owns: (identity: Identity) => boolean;
@@ -33,9 +39,6 @@ export interface UpdateWorkerOptions {
   /** Returns false while no discovery service is watched. */
   readonly receivesReports: () => boolean;
   readonly confirmTimeoutMs: () => number;
-  readonly events: EventSink;
-  readonly clock: Clock;
-  readonly random: Random;
 }
 
 /** The progress of a pending run in this process. */
@@ -243,7 +246,7 @@ export class UpdateWorker {
   }
 
   /** Returns undefined if there is nothing to publish. */
-  async #attempt(update: RecordedUpdate, kind: UpdateTask['kind']): Promise<Attempt | undefined> {
+  async #attempt(update: RecordedUpdate, kind: Update['kind']): Promise<Attempt | undefined> {
     const { recordOf, records, owns, isPaused, startRun, tracker, clock } = this.#options;
     const record = recordOf(this.#identity);
     if (record === undefined || !this.#isStill(update) || !owns(this.#identity)) return undefined;
@@ -255,14 +258,16 @@ export class UpdateWorker {
     const { runId } = update;
     const bootId = record.bootId as BootId;
     this.#wasWoken = false;
-    this.#run = startRun({
+    const state: Update = { ...update, kind, record };
+    const task: RunTask = {
       node: { identity, bootId, address, certificateSha256, source: 'REPORTED', discovery, epoch: '' },
       fetched: undefined,
       previous: { ...record.confirmed, requested: true },
-      update: { ...update, kind, record },
-    });
+    };
+    this.#run = startRun(task, state);
     const result = await this.#run.finished;
-    const { outcome, profile, report } = result;
+    const { outcome, profile } = result;
+    const { report } = state;
     const { lastError } = this.#run.progress;
     this.#run = undefined;
     // No new check-in follows these results, although they can change the node's condition.

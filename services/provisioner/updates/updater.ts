@@ -35,7 +35,7 @@ export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | '
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'flushBriefly' | 'size'>;
   readonly bindingOf: (identity: Identity) => Binding | undefined;
   readonly tracker: Pick<InstallationTracker, 'follow' | 'checkedIn'>;
-  readonly acknowledger: Pick<Acknowledger, 'add' | 'close'>;
+  readonly acknowledger: Pick<Acknowledger, 'add'>;
   readonly sightings: { upSince(event: ProvisionedEvent): number };
   readonly reconnectTimeoutMs: number;
   readonly renewalSite: () => RenewalSite;
@@ -199,7 +199,6 @@ export class Updater {
   /** Starts no more runs, and gives those past their point of no return `graceMs` to end. */
   async stop(graceMs: number): Promise<void> {
     this.#isStopped = true;
-    this.#options.acknowledger.close();
     for (const worker of this.#workers.values()) worker.run?.shortenDeadlines(graceMs);
     this.forget(() => true, 'STOPPING');
     await Promise.all(this.#leaving.keys());

@@ -54,6 +54,7 @@ const instance = { discovery: `localhost:${ports.discovery}`, address: `127.0.0.
 const tls = credentials.createSsl(ca, key, cert);
 const discovery = new Client(instance.address, tls, instanceChannelOptions(instance.discovery));
 const tunnels = new Tunnels({
+  signal: new AbortController().signal,
   instances: () => [instance],
   credentials: tls,
   reconnectWaitMs: 10_000,

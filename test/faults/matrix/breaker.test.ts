@@ -30,7 +30,7 @@ test('an open breaker keeps nodes queued, and all are configured within seconds 
     reason: 'HELPER_EXIT',
     open: {},
   });
-  expect(simulation.provisioner?.overview.status().fleet.hosts).toMatchObject({
+  expect(simulation.provisioner?.overview.status().scheduler.hosts).toMatchObject({
     QUEUED: 12,
     BACKING_OFF: 0,
     HELD: 0,

@@ -63,8 +63,8 @@ async function leftovers(runner: ModelRunner): Promise<string[]> {
   const problems: string[] = [];
   for (const [index, { proc, overview }] of simulation.provisioners.entries()) {
     if (proc.hasExited) continue;
-    const { fleet, confirmations } = overview.status();
-    const hosts = Object.entries(fleet.hosts).filter(([, count]) => count > 0);
+    const { scheduler, confirmations } = overview.status();
+    const hosts = Object.entries(scheduler.hosts).filter(([, count]) => count > 0);
     for (const [state, count] of hosts)
       problems.push(`${count} hosts are still ${state} (instance ${index + 1})`);
     if (confirmations.pending > 0) problems.push(`${confirmations.pending} confirmations are still pending`);

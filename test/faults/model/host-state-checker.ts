@@ -1,7 +1,7 @@
-// Rebuilds the host states of one provisioner instance from its events, and compares them with its fleet status.
+// Rebuilds the host states of one provisioner instance from its events, and compares them with its scheduler status.
 
 import { type HostState, hostStates } from '../../../services/provisioner/cycle/queue/admission.js';
-import type { FleetStatus } from '../../../services/provisioner/cycle/queue/scheduler.js';
+import type { SchedulerStatus } from '../../../services/provisioner/cycle/queue/scheduler.js';
 import type { NextState, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { OutcomeKind } from '../../../services/provisioner/model/outcome.js';
 
@@ -60,7 +60,7 @@ export class HostStateChecker {
   }
 
   /** Call this only when the simulation is idle. */
-  compare({ hosts, queued, busyWorkers }: FleetStatus): void {
+  compare({ hosts, queued, busyWorkers }: SchedulerStatus): void {
     for (const [identity, next] of this.#announced)
       this.#addProblem(`${identity} should be ${next}, but no event followed`);
     for (const state of hostStates) {

@@ -96,7 +96,7 @@ export class ModelChecker {
     for (const fences of this.#fences) await fences.check();
     for (const [index, { proc, overview }] of provisioners.entries()) {
       if (proc.hasExited) continue;
-      const status = overview.status().fleet;
+      const status = overview.status().scheduler;
       this.#hostCheckers.get(index + 1)?.compare(status);
       if (status.busyWorkers > this.#parameters.workers)
         this.#problems.add(`${status.busyWorkers} workers are busy`);

@@ -17,7 +17,7 @@ export class Invariants {
   /** Checks that the host counts match the queue length and the number of busy workers. */
   checkFleet({ proc, overview }: SimulatedProvisioner): void {
     if (proc.hasExited) return;
-    const { hosts, queued, busyWorkers } = overview.status().fleet;
+    const { hosts, queued, busyWorkers } = overview.status().scheduler;
     if (hosts.QUEUED !== queued) {
       this.#violations.add(`${hosts.QUEUED} hosts are QUEUED, but the queue length is ${queued}`);
     }

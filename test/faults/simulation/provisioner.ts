@@ -23,6 +23,7 @@ import type { NodeRecordStore } from '../../../services/provisioner/state/store/
 import type { OwnershipStore } from '../../../services/provisioner/state/store/ownership-store.js';
 import type { PauseStore } from '../../../services/provisioner/state/store/pause-store.js';
 import type { ChangeContext } from '../../../services/provisioner/updates/changes/context.js';
+import { RevisionStore } from '../../../services/provisioner/updates/revisions/revision-store.js';
 import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
@@ -140,6 +141,7 @@ export class SimulatedProvisioner {
     const base = baseOf(options);
     const published = await openPublishedProfiles(config, {
       ...base,
+      revisions: new RevisionStore(base.keyedStore),
       logId: () => storage?.logId ?? '',
       log,
     });

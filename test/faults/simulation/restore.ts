@@ -15,6 +15,7 @@ import {
 } from '../../../services/provisioner/state/store/local/record-journal.js';
 import { exportEmbedded } from '../../../services/provisioner/state/store/snapshot/export.js';
 import type { Clock } from '../../../shared/async/clock.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { memoryDirectory } from './directory-disk.js';
 import { CopyableKeyedStore } from './keyed-store.js';
 import { MemoryPauseStore } from './pause-store.js';
@@ -25,7 +26,7 @@ export interface Stores {
   readonly storage: SimulatedStorage;
 }
 
-const log = { info: () => {}, warn: () => {} };
+const log = silentLogger();
 
 export async function copyStores({ keyedStore, storage }: Stores): Promise<Stores> {
   return { keyedStore: keyedStore.copy(), storage: await storage.copy() };

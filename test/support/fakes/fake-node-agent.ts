@@ -2,8 +2,8 @@
 
 import { randomBytes } from 'node:crypto';
 import { configurationDigestOf } from '../../../services/provisioner/cycle/node-client/convert.js';
-import type { Configuration } from '../../../services/provisioner/model/configuration.js';
 import type { Inventory } from '../../../services/provisioner/model/inventory.js';
+import type { Configuration } from '../../../services/provisioner/model/node-agent.js';
 import {
   type CallCode,
   type Caller,

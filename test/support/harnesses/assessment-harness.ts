@@ -106,8 +106,11 @@ export async function assessedSite(set: ProfileSet) {
   };
   const planner = new Planner(options);
   const evaluator = { assess: vi.fn(planner.evaluator.assess.bind(planner.evaluator)) };
+  let stop = new AbortController();
   const start = () => {
+    stop = new AbortController();
     const started = new Assessor({
+      signal: stop.signal,
       records,
       evaluator,
       basis,
@@ -121,7 +124,7 @@ export async function assessedSite(set: ProfileSet) {
     return started;
   };
   let assessor: Assessor = start();
-  onTestFinished(() => assessor.close());
+  onTestFinished(() => stop.abort());
   const record = (name: string) => records.get(identity(name)) as NodeRecord;
 
   return {
@@ -176,7 +179,7 @@ export async function assessedSite(set: ProfileSet) {
     },
     /** Replaces the assessor, and passes each record through its stored form. */
     restart() {
-      assessor.close();
+      stop.abort();
       for (const each of records.all()) records.update(each.identity, () => JSON.parse(JSON.stringify(each)));
       assessor = start();
     },

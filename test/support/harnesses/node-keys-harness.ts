@@ -40,7 +40,9 @@ export async function openNodeKeys(
   const tokenRevocations = verifier.revocations;
   const { store = new MemoryKeyedStore() } = over;
   const metrics = new Metrics({ site: 'test', service: 'provisioner', processMetrics: false });
+  const { signal } = new AbortController();
   const refusals = new SiteRefusals({
+    signal,
     clock,
     metrics,
     credentials: credentials.createInsecure(),
@@ -50,7 +52,7 @@ export async function openNodeKeys(
   const events: ProvisioningEvent[] = [];
   const eventLog = { logId: 'first' };
   const keys = new NodeKeys({
-    ...{ store, refusals, metrics, clock, log: silentLogger() },
+    ...{ store, refusals, metrics, clock, signal, log: silentLogger() },
     tokenRevocations,
     mode: 'optional',
     maxCount: 1_000,

@@ -13,6 +13,7 @@ import {
   type RecordedInstallation,
   type RecordedUpdate,
 } from '../../../services/provisioner/model/node-record.js';
+import type { KeyedStore } from '../../../services/provisioner/state/store/keyed-store.js';
 import { MemoryKeyedStore } from '../../../services/provisioner/state/store/local/memory-keyed-store.js';
 import type {
   NodeRequest,
@@ -94,7 +95,7 @@ export class RolloutSite {
         list: (...args) => keyed.list(...args),
         put: (...args) => intercept(() => keyed.put(...args)),
         delete: (...args) => intercept(() => keyed.delete(...args)),
-      }),
+      } as KeyedStore),
       fleet,
       records: async (identities) => identities.flatMap((identity) => this.records.get(identity) ?? []),
       storedRecords: async (identities) => this.recordsRefusal ?? (await context.records(identities)),

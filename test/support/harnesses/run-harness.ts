@@ -15,12 +15,12 @@ import type {
   Enrolment,
   ReplyObserver,
   RunFeatures,
-  RunLogFields,
   UpgradeSettings,
 } from '../../../services/provisioner/cycle/run/run-context.js';
 import { createRunner } from '../../../services/provisioner/cycle/run/runner.js';
 import type { SightedNode } from '../../../services/provisioner/model/node-event.js';
 import { newRunId } from '../../../shared/model/identity.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock, settle } from '../fakes/fake-clock.js';
 import { FakeHelper } from '../fakes/fake-helper.js';
@@ -60,6 +60,7 @@ export class RunHarness {
   readonly infos: string[] = [];
   readonly faults: unknown[] = [];
   readonly confirmations = new Confirmations({
+    signal: new AbortController().signal,
     clock: this.clock,
     events: this.sink,
     pollConfirmation: async () => undefined,
@@ -72,7 +73,7 @@ export class RunHarness {
     const { clock, sink } = this;
     // 0.5 is the midpoint, so there is no jitter.
     const random = () => 0.5;
-    this.breaker = new Breaker({ limit: options.breakerLimit ?? 20, clock, random, sink });
+    this.breaker = new Breaker({ limit: options.breakerLimit ?? 20, clock, random, events: sink });
     this.startRun = createRunner({
       dial: this.node.dial,
       helper: this.helper,
@@ -82,9 +83,10 @@ export class RunHarness {
       random,
       newNonce: () => randomBytes(32),
       log: {
-        info: (_fields: RunLogFields, message: string) => this.infos.push(message),
-        warn: (_fields: RunLogFields, message: string) => this.warnings.push(message),
-        error: ({ err }: { err: unknown }) => this.faults.push(err),
+        ...silentLogger(),
+        info: (_fields: object, message: string) => this.infos.push(message),
+        warn: (_fields: object, message: string) => this.warnings.push(message),
+        error: (fields: object) => this.faults.push(Object(fields).err),
       },
       intervalMs: () => intervalMs,
       hasLease: options.hasLease ?? (() => true),

@@ -6,15 +6,19 @@ import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { OperatorPause } from '../../cycle/queue/pause.js';
 import { type Route, rpcs } from '../rpcs.js';
-import { listClusterAuthorities } from './cluster-authorities.js';
 import { listClusterHosts } from './cluster-hosts.js';
-import { listClusterPending, listClusterProblems } from './cluster-lists.js';
-import { listClusterOperators } from './cluster-operators.js';
-import { changeClusterPause, pauseFollower } from './cluster-pause.js';
-import { revokeInCluster } from './cluster-revocation.js';
 import { getClusterStatus } from './cluster-status.js';
-import { listClusterWebhooks } from './cluster-webhooks.js';
 import type { LocalMethod } from './local-method.js';
+import {
+  changeClusterPause,
+  listClusterAuthorities,
+  listClusterOperators,
+  listClusterPending,
+  listClusterProblems,
+  listClusterWebhooks,
+  pauseFollower,
+  revokeInCluster,
+} from './merged-calls.js';
 import { callOwner } from './owner-call.js';
 import { type PeerParts, peerService } from './peer-service.js';
 import { type Cluster, RoutedCall } from './routed-call.js';

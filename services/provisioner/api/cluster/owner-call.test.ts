@@ -1,21 +1,21 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
+import { invalidField, RpcError } from '../../../../shared/grpc/errors.js';
 import { callOwner } from './owner-call.js';
 import { PeerError } from './peers.js';
 import type { RoutedCall } from './routed-call.js';
 
-test('fails without a retry if the owner runs a release without the RPC', async () => {
+test.each([
+  ['this release', new RpcError(status.UNIMPLEMENTED, 'unknown')],
+  ['0.6.0', invalidField('path', 'unknown')],
+])('fails without a retry if the owner lacks the RPC, and refuses it as %s does', async (_, refusal) => {
   const membership = {
     self: { instance: 'a' },
     owns: () => false,
     ownerOf: () => ({ instance: 'b', name: 'b' }),
   };
   const mayRetry = vi.fn(async () => false);
-  // This is how 0.4.0 refuses the call.
-  const at = () =>
-    Promise.reject(
-      new PeerError({ name: 'b', address: 'b:1' }, 'path: is not an RPC that is forwarded', true),
-    );
+  const at = () => Promise.reject(new PeerError({ name: 'b', address: 'b:1' }, 'unknown', true, refusal));
   const call = { membership, cluster: { membership }, at, mayRetry } as unknown as RoutedCall;
   await expect(
     callOwner(call, { to: 'OWNER', changes: true, identity: () => 'web-1' }),

@@ -63,7 +63,8 @@ export function peerService(
     const { peerToken, caller, callerKeyHash = '', path, request: bytes } = forwarded;
     checkToken(peerToken);
     const method = methods.get(path);
-    if (method === undefined) throw invalidField('path', 'is not an RPC that is forwarded');
+    if (method === undefined)
+      throw new RpcError(status.UNIMPLEMENTED, 'this release does not forward the RPC');
     const request = decode(method, bytes);
     const { route } = method;
     if (route.to === 'OWNER' && !isExecutableHere(cluster, route, keyOf(route, request))) {

@@ -15,6 +15,7 @@ import type { Membership } from '../../cluster/membership.js';
 import type { ForwardResult } from '../../cluster/metrics.js';
 import type { SettingDigests } from '../../cluster/peer-settings.js';
 import type { Member } from '../../model/member.js';
+import { rejectsPath } from './compat/unknown-path.js';
 
 /** A member did not execute a call, or its response was lost. */
 export class PeerError extends Error {
@@ -24,8 +25,13 @@ export class PeerError extends Error {
   /** The message without the member's name, for text that already has it. */
   readonly detail: string;
 
-  constructor({ name, address }: Pick<Member, 'name' | 'address'>, why: string, notExecuted: boolean) {
-    super(`member ${name} at ${address}: ${why}`);
+  constructor(
+    { name, address }: Pick<Member, 'name' | 'address'>,
+    why: string,
+    notExecuted: boolean,
+    cause?: RpcError,
+  ) {
+    super(`member ${name} at ${address}: ${why}`, { cause });
     this.detail = `${why} (at ${address})`;
     this.notExecuted = notExecuted;
   }
@@ -36,9 +42,10 @@ export function whyMemberFailed(error: unknown): string {
   return error instanceof PeerError ? error.detail : messageOf(error);
 }
 
-/** Returns true if a member refused a call because its release lacks the RPC. Released members give no reason code for that. */
+/** Returns true if a member refused a call because its release lacks the RPC. */
 export function isUnknownRpc(error: unknown): boolean {
-  return error instanceof Error && error.message.includes('is not an RPC that is forwarded');
+  if (!(error instanceof PeerError && error.cause instanceof RpcError)) return false;
+  return error.cause.code === status.UNIMPLEMENTED || rejectsPath(error.cause);
 }
 
 export interface PeerCall {
@@ -145,7 +152,7 @@ export class Peers {
     this.#options.observe(error.reason === 'NOT_OWNER' ? 'ANSWERED' : 'UNREACHABLE');
     // Forward fails with a reason only before it runs the handler.
     const notExecuted = error.neverConnected || error.reason !== '' || error.code === status.UNIMPLEMENTED;
-    return new PeerError(member, describeCallFailure(error.message), notExecuted);
+    return new PeerError(member, describeCallFailure(error.message), notExecuted, error);
   }
 
   #peerOf({ instance, address }: Member) {

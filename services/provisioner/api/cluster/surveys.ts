@@ -9,7 +9,6 @@ import { RpcError } from '../../../../shared/grpc/errors.js';
 import type { Membership } from '../../cluster/membership.js';
 import { sortKeys } from '../../model/node-order.js';
 import type { NodeSelection } from '../../model/node-selection.js';
-import { addCauses } from '../../model/older-causes.js';
 import type { SurveyPeers } from '../../monitoring/selection/coverage.js';
 import type { Query, Survey } from '../../monitoring/selection/own-nodes.js';
 import type { Peers } from './peers.js';
@@ -69,8 +68,7 @@ export function peerSurveyor(
             isSlow ? slowMemberTimeoutMs : timeoutMs,
           );
           slow.noteAnswer(member.name);
-          const survey = JSON.parse(json) as Survey;
-          return { ...survey, records: survey.records.map(addCauses) };
+          return JSON.parse(json) as Survey;
         } catch (error) {
           if (isPerPage && !isSlow) slow.noteFailure(member.name, error);
           const isTooOld = error instanceof RpcError && error.code === status.UNIMPLEMENTED;

@@ -1,6 +1,6 @@
 // Builds the certificate issuer from the settings, and reports the state of its authorities.
 
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import { ConfigError, type Problem } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { WatchedFiles } from '../../../../shared/files/watched-files.js';
@@ -9,6 +9,7 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { caLogNames } from '../../../../shared/tls/ca-statement-file.js';
 import { expiryOf } from '../../../../shared/tls/certificate-chain.js';
 import type { CertificateSettings } from '../../model/certificate-settings.js';
+import type { Runtime } from '../../model/runtime.js';
 import { CertificateIssuer, type IssuerOptions } from './issuer.js';
 import { type LocalAuthority, LocalSigner, parseAuthority } from './local-signer.js';
 import { usagesOf } from './path-rules.js';
@@ -20,9 +21,9 @@ import { assertServerAuth, datesProblem } from './verify.js';
 
 const probeIntervalMs = 15_000;
 
-export interface OpenOptions extends Omit<IssuerOptions, 'signer' | 'sshAuthority'> {
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface OpenOptions
+  extends Omit<IssuerOptions, 'signer' | 'sshAuthority' | 'clock'>,
+    Pick<Runtime, 'clock' | 'log'> {
   /** Also rejects a CA outside its dates, and a token or role that Vault refuses. A service starts despite these. */
   readonly strict?: boolean;
 }
@@ -183,11 +184,9 @@ async function startProbe(
   const problem = strict && datesProblem(vault.chain ?? [], clock.now());
   if (problem) throw new Error(problem);
   const stopped = new AbortController();
-  const repeat = (): void =>
-    void sleep(clock, probeIntervalMs, stopped.signal)
-      .then(() => probe())
-      .then(repeat, () => undefined);
-  repeat();
+  void repeat({ clock, signal: stopped.signal }, { everyMs: probeIntervalMs, waitsFirst: true }, () =>
+    probe(),
+  );
   return () => stopped.abort();
 }
 

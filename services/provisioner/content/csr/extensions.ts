@@ -1,5 +1,6 @@
 // Validates the extensions in a certificate request and extracts its DNS names.
 
+import { isIPv4 } from 'node:net';
 import { quote } from '../../../../shared/text.js';
 import {
   BasicConstraintsExtension,
@@ -9,7 +10,6 @@ import {
 } from '../../../../shared/trust/x509.js';
 import { CsrError } from './csr-error.js';
 import { type DerNode, expectNode, oidOf, readDer, tags } from './der.js';
-import { isHostName } from './host-name.js';
 import { asMalformed, type RequestAttribute } from './structure.js';
 
 const extensionRequestType = '1.2.840.113549.1.9.14';
@@ -152,4 +152,17 @@ function malformed(type: string, cause?: unknown): CsrError {
 
 function forbiddenPrivilege(privilege: string): CsrError {
   return new CsrError('EXTENSION', `the request asks ${privilege}, which is not allowed for nodes`);
+}
+
+const maxLength = 253;
+/** Letters, digits and hyphens (RFC 1123), plus underscores because identities may contain them. */
+const label = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/i;
+
+/**
+ * Accepts up to 253 characters in labels of up to 63, with an optional trailing dot. Rejects wildcards and IP
+ * addresses.
+ */
+function isHostName(text: string): boolean {
+  const name = text.endsWith('.') ? text.slice(0, -1) : text;
+  return name.length <= maxLength && name.split('.').every((part) => label.test(part)) && !isIPv4(name);
 }

@@ -1,9 +1,7 @@
 // Runs the site's helper: limits concurrency, executes the program through the spawner, and interprets the result.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import {
   type AskOptions,
   type Helper,
@@ -12,6 +10,7 @@ import {
   type HelperReply,
 } from '../../model/helper.js';
 import type { HelperFailureReason } from '../../model/outcome.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Span } from '../../model/trace.js';
 import { findCommandProblem, type HelperCommand } from './command.js';
 import type { HelperDryRun, HelperDryRunner } from './dry-run.js';
@@ -31,7 +30,7 @@ export interface HelperObservation {
   readonly reason: HelperFailureReason | undefined;
 }
 
-export interface SiteHelperOptions {
+export interface SiteHelperOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly command: HelperCommand;
   readonly mode: HelperMode;
   readonly timeoutMs: number;
@@ -41,8 +40,6 @@ export interface SiteHelperOptions {
   readonly filesEnabled?: boolean;
   /** The service's own environment. */
   readonly env: NodeJS.ProcessEnv;
-  readonly clock: Clock;
-  readonly log: Logger;
   readonly observe?: (observation: HelperObservation) => void;
 }
 

@@ -1,4 +1,7 @@
 // Reads numbers and booleans as spreadsheets write them. A cell that has two readings is rejected.
+//
+// For example, "1,5" is 1.5, and "1.234,5" is 1234.5. But "1,234" is 1234 in English and 1.234 in German, so it is an
+// error.
 
 export const columnTypes = ['text', 'number', 'boolean'] as const;
 export type ColumnType = (typeof columnTypes)[number];

@@ -1,11 +1,11 @@
 // Holds the current profile set, which combines an origin's profiles with the current secrets, and polls both.
 
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import { sleep } from '../../../../shared/async/clock.js';
 import { FilePoller } from '../../../../shared/files/file-poller.js';
 import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
 import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
+import type { Runtime } from '../../model/runtime.js';
 import { describeLoadError, FileOrigin } from './file-origin.js';
 import type { LoadedProfiles } from './load.js';
 import type { ProfileOrigin, PublicationStatus } from './profile-origin.js';
@@ -16,10 +16,8 @@ import { type SecretProblem, SiteSecrets } from './secrets/site-secrets.js';
 import { type ProfileSize, sizesOf } from './sizes.js';
 import type { SiteFeatures } from './warnings.js';
 
-export interface ProfileSourceOptions {
+export interface ProfileSourceOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly features: SiteFeatures;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 export interface ProfilesStatus {

@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { systemClock } from '../../../../shared/async/clock.js';
 import { newRunId } from '../../../../shared/model/identity.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import type { RecalledSecrets } from '../../model/delivery.js';
 import type { NodeEvent, SightedNode } from '../../model/node-event.js';
@@ -27,12 +28,13 @@ function setUp(lookUp: () => Promise<RecalledSecrets>, confirmation?: 'ACTIVATIO
     passed.push('activationFailure' in event ? event.activationFailure.message : event.type);
   const site = { isOwner: true };
   const masker = new FailureMasker({
-    intake: { handle, stop: () => {} },
+    signal: new AbortController().signal,
+    intake: { handle },
     recordOf: () => ({ identity: node.identity, run: { runId, confirmation } }) as NodeRecord,
     secretsOf: lookUp,
     owns: () => site.isOwner,
     clock: systemClock,
-    log: { warn: () => {}, error: () => {} },
+    log: silentLogger(),
   });
   return { masker, passed, site };
 }

@@ -7,26 +7,24 @@
 // The values are looked up in the store, so the node's later events wait, to keep their order. A node repeats its failure in
 // every report. Once the record has the failure, a repeat is cut to its summary and passed on at once.
 
-import { type Clock, waitAtMost } from '../../../../shared/async/clock.js';
+import { waitAtMost } from '../../../../shared/async/clock.js';
 import { TimeSlicer } from '../../../../shared/async/time-slicer.js';
 import { maskFailure, summaryOf, withoutOutput } from '../../../../shared/masking/failure-message.js';
 import type { ActivationFailure } from '../../../../shared/model/activation-failure.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { RecalledSecrets } from '../../model/delivery.js';
 import { failedUpdateOf } from '../../model/failed-update.js';
 import type { NodeEvent } from '../../model/node-event.js';
 import { awaitsResult, findRun, type NodeRecord, type RecordOf } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Intake } from './intake.js';
 
-export interface FailureMaskerOptions {
-  readonly intake: Pick<Intake, 'handle' | 'stop'>;
+export interface FailureMaskerOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
+  readonly intake: Pick<Intake, 'handle'>;
   readonly recordOf: RecordOf;
   /** Returns the secrets that the node may have had when the run failed. Undefined if the site cannot deliver any. */
   readonly secretsOf: ((record: NodeRecord, runId: RunId) => Promise<RecalledSecrets>) | undefined;
   readonly owns: (identity: Identity) => boolean;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn' | 'error'>;
 }
 
 const lookupTimeoutMs = 5_000;
@@ -39,7 +37,6 @@ export class FailureMasker {
   readonly #slicer: TimeSlicer;
   /** Resolves when a node's waiting events have been passed on. */
   readonly #backlogs = new Map<Identity, Promise<void>>();
-  #isStopped = false;
 
   constructor(options: FailureMaskerOptions) {
     this.#options = options;
@@ -63,7 +60,7 @@ export class FailureMasker {
       await backlog;
       const masked = await this.#masked(event);
       // The node's next owner has its own copy of the event.
-      if (!this.#isStopped && owns(identity)) intake.handle(masked, isOutdated);
+      if (!this.#options.signal.aborted && owns(identity)) intake.handle(masked, isOutdated);
     };
     const done: Promise<void> = passOn()
       .catch((err) => log.error({ event: 'node_event_failed', err }, 'cannot handle an event from discovery'))
@@ -71,12 +68,6 @@ export class FailureMasker {
         if (this.#backlogs.get(identity) === done) this.#backlogs.delete(identity);
       });
     this.#backlogs.set(identity, done);
-  }
-
-  /** Drops the events that are waiting, and stops the intake. */
-  stop(): void {
-    this.#isStopped = true;
-    this.#options.intake.stop();
   }
 
   /** Returns the event's failure if it is the result of a run, and the record does not have it yet. */

@@ -1,4 +1,4 @@
-// Tells discovery which call-home nodes the fleet does not need for now, so that their streams give way to nodes
+// Tells discovery which call-home nodes the scheduler does not need for now, so that their streams give way to nodes
 // that are waiting for a place.
 
 import type { Clock } from '../../../../shared/async/clock.js';
@@ -49,7 +49,7 @@ export class IdleStreams implements EventSink {
     if (holdsStream(event)) this.#options.tunnels.release(event.node, this.#options.intervalMs());
   }
 
-  /** Releases the stream of a sighted host that is backing off or held. Call it after the fleet has the event. */
+  /** Releases the stream of a sighted host that is backing off or held. Call it after the scheduler has the event. */
   sighted(event: NodeEvent): void {
     if (!holdsStream(event)) return;
     const { node } = event;

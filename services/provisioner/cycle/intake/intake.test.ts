@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../../shared/model/identity.js';
 import { settle } from '../../../../test/support/fakes/fake-clock.js';
-import { FleetHarness, provisioned } from '../../../../test/support/harnesses/fleet-harness.js';
+import { provisioned, SchedulerHarness } from '../../../../test/support/harnesses/scheduler-harness.js';
 import { boot, gone, node, provisionedEvent, sighted } from '../../../../test/support/node-events.js';
 
 const elsewhere = { discovery: 'discovery-2:7412', address: '192.0.2.2:7430' };
 
 it('only emits NODE_CONFLICT for a conflict event', () => {
-  const harness = new FleetHarness();
+  const harness = new SchedulerHarness();
   const newcomer = { newcomerAddress: '192.0.2.7:1', newcomerBootId: boot(2) };
   harness.intake.handle({ type: 'CONFLICT', node: node('a'), ...newcomer });
-  expect(harness.fleet.status.queued).toBe(0);
+  expect(harness.scheduler.status.queued).toBe(0);
   expect(harness.sink.events).toEqual([
     { type: 'NODE_CONFLICT', identity: 'a', address: '192.0.2.1:7430', bootId: boot(1), ...newcomer },
   ]);
@@ -18,7 +18,7 @@ it('only emits NODE_CONFLICT for a conflict event', () => {
 
 describe('a node reported by another discovery service', () => {
   it('takes over if the incumbent does not answer', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     for (const name of ['a', 'b']) harness.intake.handle(sighted(name));
     harness.intake.handle(sighted('b', 2, elsewhere));
     await settle();
@@ -28,7 +28,7 @@ describe('a node reported by another discovery service', () => {
   });
 
   it('needs two failed checks to replace a call-home node that has the same address', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     const address = '192.0.2.1:0';
     harness.intake.handle(sighted('a', 1, { address }));
     harness.intake.handle(sighted('a', 2, { ...elsewhere, address }));
@@ -39,7 +39,7 @@ describe('a node reported by another discovery service', () => {
   });
 
   it('only causes NODE_CONFLICT if the incumbent answers', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     harness.intake.handle(sighted('a'));
     harness.stillThere.push(harness.runs.last.task.node);
     harness.intake.handle(sighted('a', 2, elsewhere));
@@ -65,7 +65,7 @@ describe('a node reported by another discovery service', () => {
     ],
     ['that another boot of it is configured', provisionedEvent('b', 2, newRunId(), 'd1', elsewhere)],
   ])('cannot move or remove a live incumbent by reporting %s', async (_name, event) => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     harness.intake.handle(sighted('a'));
     const seen = sighted('b', 1, { certificateSha256: 'cc' });
     harness.intake.handle(seen);
@@ -79,7 +79,7 @@ describe('a node reported by another discovery service', () => {
   });
 
   it('is also checked if the same discovery service has restarted', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     const { address } = elsewhere;
     for (const name of ['a', 'b']) harness.intake.handle(sighted(name));
     const incumbent = sighted('b', 1, { epoch: 'e2' });
@@ -95,14 +95,14 @@ describe('a node reported by another discovery service', () => {
   });
 
   it('is accepted if its boot and certificate match the incumbent', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     for (const name of ['a', 'b']) harness.intake.handle(sighted(name, 1, { certificateSha256: 'cc' }));
     harness.intake.handle(gone('b', 1, 'SHUTDOWN', { ...elsewhere, certificateSha256: 'cc' }));
-    expect(harness.fleet.status.hosts.QUEUED).toBe(0);
+    expect(harness.scheduler.status.hosts.QUEUED).toBe(0);
   });
 
   it('is reported as provisioned if no live node owns its identity', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     for (const name of ['a', 'b']) harness.intake.handle(sighted(name));
     harness.intake.handle(provisionedEvent('b', 2, newRunId(), 'd1', elsewhere));
     await settle();
@@ -116,7 +116,7 @@ describe('a node reported by another discovery service', () => {
   });
 
   it('is checked again if the incumbent rebooted during the liveness check', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     for (const name of ['a', 'b']) harness.intake.handle(sighted(name));
     harness.intake.handle(sighted('b', 2, elsewhere));
     const rebooted = sighted('b', 3);
@@ -133,7 +133,7 @@ describe('a node reported by another discovery service', () => {
     ['its discovery service', elsewhere],
     ['its restarted discovery service', { ...elsewhere, epoch: 'e2' }],
   ])('is ignored if %s admitted a later boot during the liveness check', async (_name, source) => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     for (const name of ['a', 'b']) harness.intake.handle(sighted(name));
     harness.intake.handle(sighted('b', 2, elsewhere));
     harness.intake.handle(gone('b'));
@@ -148,20 +148,20 @@ describe('a node reported by another discovery service', () => {
   });
 
   it('is admitted if the incumbent was released in the meantime', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     for (const name of ['a', 'b']) harness.intake.handle(sighted(name));
     harness.intake.handle(sighted('b', 2, elsewhere));
     harness.intake.handle(gone('b'));
     await settle();
     await harness.clock.advance(10_000);
-    expect(harness.fleet.status.hosts.QUEUED).toBe(1);
+    expect(harness.scheduler.status.hosts.QUEUED).toBe(1);
   });
 });
 
 it.each([0, 120_000])(
   "does not pin a confirmed node to its configured boot's certificate if that boot is sighted %i ms later",
   async (laterMs) => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     const seen = sighted('a', 1, { source: 'PROBED', certificateSha256: 'cc' });
     const { identity } = seen.node;
     harness.intake.handle(seen);

@@ -1,11 +1,9 @@
-// Handles each event from discovery: checks its node key, and passes it to the fleet, the confirmations and the records, in that order.
+// Handles each event from discovery: checks its node key, and passes it to the scheduler, the confirmations and the records, in that order.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import type { BootId } from '../../../../shared/model/identity.js';
 import { isCallHome } from '../../../../shared/model/route.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { EventSink } from '../../model/event.js';
 import type { Conflict, HostEvent, NodeEvent } from '../../model/node-event.js';
+import type { Runtime } from '../../model/runtime.js';
 import {
   leftUnadmitted,
   notAdmitted,
@@ -13,24 +11,23 @@ import {
   sightedUnlessRestarted,
 } from '../../state/records/changes.js';
 import type { NodeRecords } from '../../state/records/node-records.js';
-import type { Fleet, Verdict } from '../queue/scheduler.js';
+import type { Scheduler, Verdict } from '../queue/scheduler.js';
 import type { IdleStreams } from './idle-streams.js';
 import { Incumbents, type LivenessCheck } from './incumbents.js';
 import type { Reports } from './reports.js';
 
-export interface IntakeOptions {
-  readonly fleet: Pick<Fleet, 'handle' | 'hostReader'>;
+export interface IntakeOptions extends Pick<Runtime, 'clock' | 'log' | 'events' | 'signal'> {
+  readonly scheduler: Pick<Scheduler, 'handle' | 'hostReader'>;
   readonly reports: Pick<Reports, 'handle'>;
   readonly records: Pick<NodeRecords, 'update' | 'upsert'>;
   readonly idleStreams: Pick<IdleStreams, 'sighted' | 'unwanted'>;
+  /** Checks the event's node key. */
   readonly gate?: { admits(event: NodeEvent): boolean };
+  /** Takes the events of a configured node whose ephemeral name was forgotten, and reprovisions it. */
   readonly readmission?: { takes(event: HostEvent): boolean };
   /** Each receives the accepted events, after the record has been updated. */
   readonly followers?: readonly { consider(event: HostEvent): void }[];
   readonly isStillThere: LivenessCheck;
-  readonly events: EventSink;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'error'>;
 }
 
 export class Intake {
@@ -40,6 +37,7 @@ export class Intake {
   constructor(options: IntakeOptions) {
     this.#options = options;
     this.#incumbents = new Incumbents(options.isStillThere, options.clock);
+    options.signal.addEventListener('abort', () => this.#incumbents.stop());
   }
 
   /** @param isOutdated true for a cached report that a later event has overtaken; it can still confirm its run */
@@ -48,19 +46,14 @@ export class Intake {
     else if (this.#options.gate?.admits(event) !== false) this.#publishConflict(event);
   }
 
-  /** Cancels the liveness checks that have not started. */
-  stop(): void {
-    this.#incumbents.stop();
-  }
-
   #apply(event: HostEvent, isOutdated: boolean, deadBoot?: BootId): void {
-    const { fleet, reports, idleStreams, gate, readmission, followers = [], log } = this.#options;
+    const { scheduler, reports, idleStreams, gate, readmission, followers = [], log } = this.#options;
     if (readmission?.takes(event)) return;
     if (gate?.admits(event) === false) {
       idleStreams.unwanted(event);
       return;
     }
-    const verdict: Verdict = isOutdated ? { kind: 'OUTDATED' } : fleet.handle(event, deadBoot);
+    const verdict: Verdict = isOutdated ? { kind: 'OUTDATED' } : scheduler.handle(event, deadBoot);
     if (verdict.kind === 'CONTESTED') this.#checkIncumbent(verdict.incumbent, event);
     idleStreams.sighted(event);
     const lookup = reports.handle(event, verdict.kind);
@@ -79,9 +72,9 @@ export class Intake {
 
   /** Stores the data that provisioning events lack: the node's certificate, version and labels, and nodes without a host. */
   #record(event: HostEvent): void {
-    const { fleet, records } = this.#options;
+    const { scheduler, records } = this.#options;
     const { identity } = event.node;
-    const host = fleet.hostReader.get(identity);
+    const host = scheduler.hostReader.get(identity);
     switch (event.type) {
       case 'STARTUP':
       case 'SIGHTED':
@@ -116,7 +109,7 @@ export class Intake {
 
   /** Returns true if the event's own discovery service gave the host a third boot while the incumbent was checked. */
   #isOvertaken({ node }: HostEvent, deadBoot: BootId): boolean {
-    const current = this.#options.fleet.hostReader.get(node.identity)?.node;
+    const current = this.#options.scheduler.hostReader.get(node.identity)?.node;
     if (current?.discovery !== node.discovery) return false;
     return current.bootId !== deadBoot && current.bootId !== node.bootId;
   }

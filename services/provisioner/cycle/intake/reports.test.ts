@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 import { newRunId, type RunId } from '../../../../shared/model/identity.js';
 import {
-  FleetHarness,
   failure,
   provisioned,
+  SchedulerHarness,
   supersededByBoot,
-} from '../../../../test/support/harnesses/fleet-harness.js';
+} from '../../../../test/support/harnesses/scheduler-harness.js';
 import { boot, gone, identity, provisionedEvent, sighted } from '../../../../test/support/node-events.js';
 import { event } from '../../../../test/support/provisioning-events.js';
 import type { ProvisionedEvent } from '../../model/node-event.js';
@@ -21,7 +21,7 @@ const deferred: Outcome = {
   retryAfterMs: undefined,
 };
 
-class Node extends FleetHarness {
+class Node extends SchedulerHarness {
   get record() {
     return this.records.get(a);
   }
@@ -123,7 +123,7 @@ describe('a node that confirms an earlier run while a later one is in progress',
   it('stays confirmed if an operator ends the backoff after that run', async () => {
     const node = await confirmedDuringRun();
     await node.end(deferredBriefly);
-    node.fleet.requests.provision({ identity: a, by: 'eve', force: false });
+    node.scheduler.requests.provision({ identity: a, by: 'eve', force: false });
     expectStillConfirmed(node);
   });
 

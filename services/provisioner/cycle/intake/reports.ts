@@ -1,12 +1,9 @@
 // Decides which of a node's reports about a run are trusted, and emits NODE_CONFIRMED and NODE_RECONFIRMED.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import { TtlCache } from '../../../../shared/async/ttl-cache.js';
 import { causes, findCause } from '../../../../shared/model/causes.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Binding } from '../../model/binding.js';
-import type { EventSink } from '../../model/event.js';
 import type { HostEvent, ProvisionedEvent } from '../../model/node-event.js';
 import {
   awaitsResult,
@@ -16,13 +13,14 @@ import {
   type RecordedRun,
   type RecordOf,
 } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import { isOpenToReport } from '../../state/records/apply-run-event.js';
 import { problemsReported } from '../../state/records/changes.js';
 import type { NodeRecords } from '../../state/records/node-records.js';
 import type { Confirmations } from '../confirmations.js';
 import type { Verdict } from '../queue/scheduler.js';
 
-export interface ReportsOptions {
+export interface ReportsOptions extends Pick<Runtime, 'clock' | 'log' | 'events' | 'signal'> {
   readonly confirmations: Pick<Confirmations, 'handleReport' | 'cancel'>;
   readonly recordOf: RecordOf;
   readonly updateRecord: NodeRecords['update'];
@@ -34,9 +32,6 @@ export interface ReportsOptions {
   readonly isOwnRun: (identity: Identity, runId: RunId) => boolean;
   /** In a cluster, returns false while this member must emit no result for the node. */
   readonly owns: (identity: Identity) => boolean;
-  readonly events: EventSink;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 type Report = ProvisionedEvent & { readonly runId: RunId };
@@ -45,15 +40,15 @@ export class Reports {
   readonly #options: ReportsOptions;
   /** The last run that was rejected for each node, so that a repeated report causes no lookup and no warning. */
   readonly #rejected: TtlCache<Identity, RunId>;
-  #isClosed = false;
 
   constructor(options: ReportsOptions) {
     this.#options = options;
     this.#rejected = new TtlCache(options.clock, { maxEntries: 100_000, ttlMs: 3_600_000 });
+    options.signal.addEventListener('abort', () => this.#rejected.stopPurging());
   }
 
   /**
-   * Handles the result that an event reports, if any. Call it after the fleet has handled the event.
+   * Handles the result that an event reports, if any. Call it after the scheduler has handled the event.
    *
    * @returns a promise if the run is being looked up in the event log
    */
@@ -70,11 +65,6 @@ export class Reports {
     const run = 'activationFailure' in event && findRun(recordOf(identity), event.activationFailure.runId);
     if (run && run.confirmation === 'ACTIVATION_FAILED') confirmations.cancel(run.runId);
     return undefined;
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.#rejected.stopPurging();
   }
 
   #handleReport(report: Report, verdict: Verdict['kind']): Promise<void> | undefined {
@@ -104,7 +94,7 @@ export class Reports {
     const { recordOf, owns, events } = this.#options;
     const { runId, configurationDigest, isReplayed, node } = report;
     const { identity, address, bootId } = node;
-    if (verdict !== 'ACCEPTED' || isReplayed || this.#isClosed || !owns(identity)) return;
+    if (verdict !== 'ACCEPTED' || isReplayed || this.#options.signal.aborted || !owns(identity)) return;
     if (this.#isEnrolled(node) && mayReplaceRun(recordOf(identity), report))
       events.publish({ type: 'NODE_RECONFIRMED', identity, runId, address, bootId, configurationDigest });
   }
@@ -142,7 +132,7 @@ export class Reports {
   ): void {
     const { confirmations, recordOf, updateRecord, isOwnRun, owns, events, clock, log } = this.#options;
     const { identity, address } = node;
-    if (this.#isClosed || !owns(identity)) return;
+    if (this.#options.signal.aborted || !owns(identity)) return;
     const record = recordOf(identity);
     const recorded = findRun(record, runId);
     const run = recorded ?? logged;
@@ -187,7 +177,7 @@ function acceptsUnverified(record: NodeRecord | undefined, runId: RunId, isOwnRu
   if (record.run?.runId === runId) return record.state !== 'RUNNING';
   if (!isOpenToReport(record)) return false;
   if (isOwnRun) return true;
-  // A run from elsewhere must not override a result of this site. The fleet has applied the report itself already.
+  // A run from elsewhere must not override a result of this site. The scheduler has applied the report itself already.
   const hasFailed =
     record.reason !== '' && findCause(record.reason, record.cause) !== causes.CONFIGURED_ELSEWHERE;
   const isAwaited = record.state === 'AWAITING_CONFIRMATION';

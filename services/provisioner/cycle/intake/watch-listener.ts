@@ -1,21 +1,18 @@
 // Passes the discovery watches' messages to the metrics, the staleness policy, the log, the enrolment switch and the intake.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { NodeEvent } from '../../model/node-event.js';
 import { isCheckIn } from '../../model/node-event.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { StalenessPolicy } from '../queue/staleness.js';
 import type { SightingsOptions } from '../sightings/sightings.js';
 import { watchLog } from '../sightings/watch-log.js';
 
-export interface WatchListenerOptions {
+export interface WatchListenerOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly onEvent: (event: NodeEvent) => void;
   readonly enrolmentSwitch: { sighted(event: NodeEvent): void };
   readonly onReadinessChange: () => void;
   readonly meters: { sighted(type: NodeEvent['type'] | 'INVALID'): void };
   readonly staleness: StalenessPolicy;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 export function watchListener(options: WatchListenerOptions): SightingsOptions['listener'] {

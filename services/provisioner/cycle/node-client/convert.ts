@@ -33,12 +33,12 @@ import { verifyNodeKey } from '../../../../shared/trust/node-key.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { parseSshKey } from '../../../../shared/trust/ssh.js';
 import { TrustError } from '../../../../shared/trust/trust-error.js';
-import type { Configuration } from '../../model/configuration.js';
 import type { Inventory } from '../../model/inventory.js';
 import type {
   CallCode,
   CallFailure,
   CertificateKeys,
+  Configuration,
   NodeCsr,
   NodeDescription,
   NodeKey,

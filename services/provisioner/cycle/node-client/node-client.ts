@@ -44,8 +44,8 @@ import { writeNodeMetadata } from '../../../../shared/grpc/node-metadata.js';
 import { toDuration } from '../../../../shared/grpc/time.js';
 import type { DownloadProgress } from '../../../../shared/model/agent-upgrade.js';
 import { Secret } from '../../../../shared/trust/secret.js';
-import type { Configuration } from '../../model/configuration.js';
 import type { Inventory } from '../../model/inventory.js';
+import type { Configuration } from '../../model/node-agent.js';
 import {
   type CallCode,
   type Caller,

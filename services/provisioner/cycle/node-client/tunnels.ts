@@ -2,7 +2,7 @@
 
 import type { Socket } from 'node:net';
 import { type ChannelCredentials, type ServiceError, status } from '@grpc/grpc-js';
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import { sleep } from '../../../../shared/async/clock.js';
 import {
   type CallInNodesResponse,
   FrameType,
@@ -17,6 +17,7 @@ import { fromDuration, toDuration } from '../../../../shared/grpc/time.js';
 import { ClientPool } from '../../../../shared/tunnel/client-pool.js';
 import { TunnelSocket } from '../../../../shared/tunnel/tunnel-socket.js';
 import type { NodeAddress } from '../../model/node-agent.js';
+import type { Runtime } from '../../model/runtime.js';
 import { instanceChannelOptions } from '../sightings/instance-channel.js';
 
 /** A watched discovery instance. */
@@ -51,12 +52,11 @@ export interface CallInAnswer {
   readonly capacity?: InstanceCapacity;
 }
 
-export interface TunnelsOptions {
+export interface TunnelsOptions extends Pick<Runtime, 'clock' | 'signal'> {
   readonly instances: () => readonly DiscoveryInstance[];
   readonly credentials: ChannelCredentials;
   /** How long to wait for a node whose stream is missing to reconnect. At most 10 s are used. */
   readonly reconnectWaitMs: number;
-  readonly clock: Clock;
 }
 
 /** Discovery allows 100. */
@@ -73,6 +73,9 @@ export class Tunnels {
 
   constructor(options: TunnelsOptions) {
     this.#options = { ...options, reconnectWaitMs: Math.min(options.reconnectWaitMs, maxReconnectWaitMs) };
+    options.signal.addEventListener('abort', () => {
+      for (const pool of this.#pools.values()) pool.close();
+    });
   }
 
   /**
@@ -135,10 +138,6 @@ export class Tunnels {
       }
     };
     return Promise.all(this.#options.instances().map(ask));
-  }
-
-  close(): void {
-    for (const pool of this.#pools.values()) pool.close();
   }
 
   /** Returns the first tunnel that opens, or each instance's error. */

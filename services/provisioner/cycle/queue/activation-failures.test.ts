@@ -1,19 +1,19 @@
 import { expect, it } from 'vitest';
 import { newRunId } from '../../../../shared/model/identity.js';
 import {
-  FleetHarness,
   failure,
   intervalMs,
   provisioned,
-} from '../../../../test/support/harnesses/fleet-harness.js';
+  SchedulerHarness,
+} from '../../../../test/support/harnesses/scheduler-harness.js';
 import { gone, identity, node, provisionedEvent, sighted } from '../../../../test/support/node-events.js';
 import { event } from '../../../../test/support/provisioning-events.js';
 import type { Sighting } from '../../model/node-event.js';
 
 const name = identity('a');
 
-/** A fleet with one node, whose first run is in progress. */
-class Harness extends FleetHarness {
+/** A scheduler with one node, whose first run is in progress. */
+class Harness extends SchedulerHarness {
   boot = 1;
   #sighting: Sighting = sighted(name);
 
@@ -23,7 +23,7 @@ class Harness extends FleetHarness {
   }
 
   get state() {
-    return this.fleet.hostReader.get(name)?.state;
+    return this.scheduler.hostReader.get(name)?.state;
   }
 
   get failures() {
@@ -96,7 +96,7 @@ it('does not count a rollback reported during its run towards a provisioning loo
   for (let round = 0; round < 4; round += 1) {
     harness.rollBack();
     await harness.end(provisioned);
-    harness.fleet.requests.release(name, 'ops');
+    harness.scheduler.requests.release(name, 'ops');
     harness.sight();
     expect(harness.state).toBe('RUNNING');
   }
@@ -150,10 +150,10 @@ it('backs off if the hold ended before the report arrived', async () => {
 it('emits the event while paused and applies the backoff after the pause', async () => {
   const harness = new Harness();
   await harness.end(failure('RPC_FAILED'), undefined, 'CONFIGURED');
-  harness.fleet.pause();
+  harness.scheduler.pause();
   harness.rollBack();
   expect([harness.failures.length, harness.state]).toEqual([1, undefined]);
-  harness.fleet.resume();
+  harness.scheduler.resume();
   harness.sight();
   expect([harness.failures.length, harness.state]).toEqual([1, 'BACKING_OFF']);
 });
@@ -162,7 +162,7 @@ it('keeps the backoff when the agent restarts', async () => {
   const harness = new Harness();
   await harness.end(provisioned);
   harness.rollBack();
-  harness.fleet.handle(gone(name, harness.boot));
+  harness.scheduler.handle(gone(name, harness.boot));
   harness.rollBack();
   expect([harness.failures.length, harness.state]).toEqual([1, 'BACKING_OFF']);
 });
@@ -170,19 +170,19 @@ it('keeps the backoff when the agent restarts', async () => {
 it('takes a queued host out of the queue', async () => {
   const harness = new Harness();
   const { runId } = harness.runs.last;
-  harness.fleet.handle(sighted('b'));
+  harness.scheduler.handle(sighted('b'));
   await harness.end(failure('RPC_FAILED'), undefined, 'CONFIGURED');
   harness.sight();
   expect(harness.state).toBe('QUEUED');
   harness.rollBack(runId);
-  expect([harness.state, harness.fleet.status.queued]).toEqual(['BACKING_OFF', 0]);
+  expect([harness.state, harness.scheduler.status.queued]).toEqual(['BACKING_OFF', 0]);
 });
 
 it('retries at once when an operator provisions the host', async () => {
   const harness = new Harness();
   await harness.end(provisioned);
   harness.rollBack();
-  expect(harness.fleet.requests.provision({ identity: name, by: 'ops', force: false })).toBe('DONE');
+  expect(harness.scheduler.requests.provision({ identity: name, by: 'ops', force: false })).toBe('DONE');
   expect(harness.state).toBe('RUNNING');
 });
 
@@ -190,7 +190,12 @@ it('does not disturb a newer run if the report arrives late', async () => {
   const harness = new Harness();
   const { runId } = harness.runs.last;
   await harness.end(provisioned);
-  harness.fleet.requests.provision({ identity: name, by: 'ops', force: false, identified: node(name, 2) });
+  harness.scheduler.requests.provision({
+    identity: name,
+    by: 'ops',
+    force: false,
+    identified: node(name, 2),
+  });
   harness.rollBack(runId);
   expect(harness.failures).toMatchObject([{ runId, backoffMs: undefined }]);
   expect(harness.runs.last).toMatchObject({ settled: false, interruptions: [] });

@@ -1,31 +1,28 @@
 // Handles the activation failures that sightings carry: counts each one once, emits ACTIVATION_FAILED and
 // starts the node's backoff.
 
-import type { Random } from '../../../../shared/async/random.js';
 import type { BootId, RunId } from '../../../../shared/model/identity.js';
-import type { EventSink } from '../../model/event.js';
 import type { Sighting } from '../../model/node-event.js';
 import { awaitsResult, findRun, type RecordOf } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import { activationBackoffMs, type DispositionPolicy } from './disposition.js';
 import type { Enqueuer } from './enqueuer.js';
 import type { Host } from './host.js';
 
-export interface ActivationFailuresOptions {
+export interface ActivationFailuresOptions extends Pick<Runtime, 'random' | 'events'> {
   readonly recordOf: RecordOf;
   readonly enqueuer: Enqueuer;
   readonly policy: () => DispositionPolicy;
-  readonly random: Random;
-  readonly sink: EventSink;
 }
 
 /**
  * Handles the sighting's activation failure, if it has a new one. Call this before the sighting is admitted: {@link
  * Enqueuer} applies the backoff to hosts that are unknown, held or still running.
  *
- * @param host undefined if the fleet has no host for the node
+ * @param host undefined if the scheduler has no host for the node
  */
 export function handleActivationFailure(
-  { recordOf, enqueuer, policy, random, sink }: ActivationFailuresOptions,
+  { recordOf, enqueuer, policy, random, events }: ActivationFailuresOptions,
   { node, activationFailure }: Sighting,
   host: Host | undefined,
 ): void {
@@ -39,7 +36,7 @@ export function handleActivationFailure(
   const failuresInRow = (record?.rollbacks?.count ?? 0) + 1;
   const isRetried = host !== undefined && hasNewerRun(host, runId, bootId);
   const backoffMs = isRetried ? undefined : activationBackoffMs(failuresInRow, policy(), random);
-  sink.publish({ type: 'ACTIVATION_FAILED', identity, runId, cause, message, failuresInRow, backoffMs });
+  events.publish({ type: 'ACTIVATION_FAILED', identity, runId, cause, message, failuresInRow, backoffMs });
   if (host === undefined || backoffMs === undefined) return;
   switch (host.state.kind) {
     case 'RUNNING':

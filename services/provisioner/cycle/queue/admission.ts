@@ -1,5 +1,5 @@
 // The admission table: the action that each category of node event causes for a host in each state. The table and the
-// classifier are pure; fleet.ts executes the actions.
+// classifier are pure; scheduler.ts executes the actions.
 
 import type { NodeEvent } from '../../model/node-event.js';
 import type { BootRelation } from './boots.js';
@@ -8,7 +8,7 @@ export const hostStates = ['QUEUED', 'RUNNING', 'HELD', 'BACKING_OFF'] as const;
 
 export type HostState = (typeof hostStates)[number];
 
-/** A row of the admission table. UNKNOWN means that the fleet has no host for the node. */
+/** A row of the admission table. UNKNOWN means that the scheduler has no host for the node. */
 export type AdmissionState = HostState | 'UNKNOWN';
 
 /** A column of the admission table. */

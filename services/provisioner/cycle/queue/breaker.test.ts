@@ -17,7 +17,7 @@ class Harness {
   readonly breaker: Breaker;
 
   constructor(limit: number, jitter = 0.5) {
-    this.breaker = new Breaker({ limit, clock: this.clock, random: () => jitter, sink: this.sink });
+    this.breaker = new Breaker({ limit, clock: this.clock, random: () => jitter, events: this.sink });
     this.breaker.watch({
       opened: () => this.notifications.push('opened'),
       mayStart: () => this.notifications.push('may start'),

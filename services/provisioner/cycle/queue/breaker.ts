@@ -1,20 +1,19 @@
 // The helper's circuit breaker. Consecutive helper failures open it. While it is open, only one probe run starts at a
 // time, with backoff, and helper failures do not count against nodes. The first usable reply closes it.
+//
+// For example, with a limit of 20, the twentieth failure in a row opens the breaker, and the queue stops moving. After
+// each backoff, one host runs as a probe. Once the helper answers a probe, the breaker closes and all workers start
+// again.
 
 import { backoffMs } from '../../../../shared/async/backoff.js';
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
 import type { RunId } from '../../../../shared/model/identity.js';
-import type { EventSink } from '../../model/event.js';
 import type { HelperFailureReason, Outcome } from '../../model/outcome.js';
+import type { Runtime } from '../../model/runtime.js';
 import { cancelledByBreaker, type HelperBreaker, type HelperFailure } from '../run/helper-breaker.js';
 
-export interface BreakerOptions {
+export interface BreakerOptions extends Pick<Runtime, 'clock' | 'random' | 'events'> {
   /** The number of consecutive failures that opens the breaker; at least 1. */
   readonly limit: number;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly sink: EventSink;
 }
 
 export interface BreakerListener {
@@ -101,10 +100,10 @@ export class Breaker implements HelperBreaker {
   answered(): void {
     this.#failuresInRow = 0;
     if (this.#open === undefined) return;
-    const { clock, sink } = this.#options;
+    const { clock, events } = this.#options;
     const afterMs = clock.monotonic() - this.#open.openedAt;
     this.#open = undefined;
-    sink.publish({ type: 'BREAKER_CLOSED', afterMs });
+    events.publish({ type: 'BREAKER_CLOSED', afterMs });
     this.#listener?.mayStart();
   }
 
@@ -123,11 +122,11 @@ export class Breaker implements HelperBreaker {
   }
 
   #trip({ reason, message }: HelperFailure): void {
-    const { clock, sink } = this.#options;
+    const { clock, events } = this.#options;
     const openedAt = clock.monotonic();
     this.#open = { since: clock.now(), openedAt, probeAt: openedAt, probesFailed: 0, probe: 'PAUSED' };
     this.#scheduleProbe(this.#open);
-    sink.publish({ type: 'BREAKER_OPENED', failures: this.#failuresInRow, reason, message });
+    events.publish({ type: 'BREAKER_OPENED', failures: this.#failuresInRow, reason, message });
     this.#listener?.opened();
   }
 

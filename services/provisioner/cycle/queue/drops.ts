@@ -9,14 +9,14 @@ const maxExamples = 10;
 
 export class Drops {
   readonly #clock: Clock;
-  readonly #sink: EventSink;
+  readonly #events: EventSink;
   #count = 0;
   #examples: Identity[] = [];
   #throttled = false;
 
-  constructor(clock: Clock, sink: EventSink) {
+  constructor(clock: Clock, events: EventSink) {
     this.#clock = clock;
-    this.#sink = sink;
+    this.#events = events;
   }
 
   add(identity: Identity): void {
@@ -26,7 +26,7 @@ export class Drops {
   }
 
   #report(): void {
-    this.#sink.publish({ type: 'HOST_DROPPED', count: this.#count, examples: this.#examples });
+    this.#events.publish({ type: 'HOST_DROPPED', count: this.#count, examples: this.#examples });
     this.#count = 0;
     this.#examples = [];
     this.#throttled = true;

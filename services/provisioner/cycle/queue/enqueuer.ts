@@ -1,10 +1,7 @@
 // Queues hosts on admission and when a hold or backoff ends. A wait in the node's record, or a provisioning loop,
 // delays the host first.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { EventSink } from '../../model/event.js';
 import { inventoryTtlIntervals } from '../../model/inventory.js';
 import type { SightedNode } from '../../model/node-event.js';
 import {
@@ -16,18 +13,16 @@ import {
   recentReturns,
 } from '../../model/node-past.js';
 import type { RecordOf } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import { type DispositionPolicy, loopBackoffMs } from './disposition.js';
 import { type Host, newHost } from './host.js';
 import type { Hosts } from './hosts.js';
 import type { StalenessPolicy } from './staleness.js';
 
-export interface EnqueuerOptions {
+export interface EnqueuerOptions extends Pick<Runtime, 'clock' | 'random' | 'events'> {
   readonly hosts: Hosts;
   readonly recordOf: RecordOf;
   readonly staleness: StalenessPolicy;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly sink: EventSink;
   readonly policy: () => DispositionPolicy;
   /** Returns true if the profiles have changed what the node's last run delivered. Never rejects. */
   readonly hasNewContent?: ((identity: Identity) => Promise<boolean>) | undefined;
@@ -92,14 +87,14 @@ export class Enqueuer {
 
   /** Returns how long the host must back off before it is queued, or undefined if it can be queued now. */
   #delayMs({ identity, node }: Host): number | undefined {
-    const { recordOf, sink, policy, clock, random } = this.#options;
+    const { recordOf, events, policy, clock, random } = this.#options;
     const [record, now] = [recordOf(identity), clock.now()];
     const leftMs = backoffLeftMs(record, now);
     if (leftMs > 0) return leftMs;
     const times = isLoopReturn(record, node.bootId) ? recentReturns(record, now).length + 1 : 0;
     if (times < loopThreshold) return undefined;
     const backoffMs = loopBackoffMs(times, policy(), random);
-    sink.publish({ type: 'PROVISION_LOOP', identity, times, withinMs: loopWindowMs, backoffMs });
+    events.publish({ type: 'PROVISION_LOOP', identity, times, withinMs: loopWindowMs, backoffMs });
     return backoffMs;
   }
 }

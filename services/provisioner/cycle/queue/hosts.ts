@@ -1,10 +1,16 @@
 // The host table and all state transitions. Making every transition here keeps the queue, the counts and the timers
 // consistent with each host's state.
+//
+// A host is QUEUED when its node is sighted, and RUNNING while a worker has it. After the run, it is HELD so that late
+// sightings start no second run, BACKING_OFF after repeated failures, refusals or deferrals, QUEUED again after an
+// interruption, or released. For example, a provisioned node is HELD for `hold` and then released. admission.ts maps
+// each state and event to an action. disposition.ts maps a run's outcome to the next state.
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import { BTree } from '../../../../shared/btree.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { EventSink, QueueCause, ReleaseCause } from '../../model/event.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { RunInProgress } from '../run/run.js';
 import type { HostState } from './admission.js';
 import { Drops } from './drops.js';
@@ -21,9 +27,7 @@ const releaseMessages: Readonly<Record<ReleaseCause, string>> = {
   OPERATOR: 'an operator released the host; the next sighting admits the node again',
 };
 
-export interface HostsOptions {
-  readonly clock: Clock;
-  readonly sink: EventSink;
+export interface HostsOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly queueLimit: number;
   /** Called just before a host is released, while its state is still intact. */
   readonly onRelease?: (host: Host, cause: ReleaseCause) => void;
@@ -31,7 +35,7 @@ export interface HostsOptions {
 
 export class Hosts {
   readonly #clock: Clock;
-  readonly #sink: EventSink;
+  readonly #events: EventSink;
   readonly #onRelease: HostsOptions['onRelease'];
   readonly #hosts = new Map<Identity, Host>();
   /** The same hosts sorted by identity, for paging. */
@@ -43,9 +47,9 @@ export class Hosts {
   constructor(options: HostsOptions) {
     this.#onRelease = options.onRelease;
     this.#clock = options.clock;
-    this.#sink = options.sink;
+    this.#events = options.events;
     this.#queue = new RunQueue(options.queueLimit);
-    this.#drops = new Drops(options.clock, options.sink);
+    this.#drops = new Drops(options.clock, options.events);
   }
 
   get(identity: Identity): Host | undefined {
@@ -141,7 +145,7 @@ export class Hosts {
     this.#onRelease?.(host, cause);
     this.drop(host);
     const message = releaseMessages[cause];
-    this.#sink.publish({ type: 'HOST_RELEASED', identity: host.identity, cause, message });
+    this.#events.publish({ type: 'HOST_RELEASED', identity: host.identity, cause, message });
   }
 
   /** Removes a host without an event. In a cluster, the host lives on at its next owner. */
@@ -165,7 +169,7 @@ export class Hosts {
       this.#queue.pushHead(host);
     }
     const { address, bootId } = host.node;
-    this.#sink.publish({ type: 'HOST_QUEUED', identity: host.identity, cause, address, bootId });
+    this.#events.publish({ type: 'HOST_QUEUED', identity: host.identity, cause, address, bootId });
   }
 
   #move(host: Host, to: HostStateData): void {

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import {
-  FleetHarness,
   failure,
   intervalMs,
   provisioned,
-} from '../../../../test/support/harnesses/fleet-harness.js';
+  SchedulerHarness,
+} from '../../../../test/support/harnesses/scheduler-harness.js';
 import { provisionedEvent, sighted } from '../../../../test/support/node-events.js';
 
 const restartUnsettled = { kind: 'PROVISIONED', unsettled: true } as const;
 
-async function failAfterConfigure(harness: FleetHarness, bootNumber = 1) {
+async function failAfterConfigure(harness: SchedulerHarness, bootNumber = 1) {
   harness.intake.handle(sighted('a', bootNumber));
   const { runId } = harness.runs.last;
   await harness.end(failure('RPC_FAILED'), undefined, 'CONFIGURED');
@@ -17,13 +17,13 @@ async function failAfterConfigure(harness: FleetHarness, bootNumber = 1) {
 }
 
 /** The messages of the runs that have finished, in order. */
-function messages(harness: FleetHarness): string[] {
+function messages(harness: SchedulerHarness): string[] {
   return harness.sink.of('RUN_FINISHED').map(({ message }) => message);
 }
 
 describe('a node that a run configured and could not restart', () => {
   it('passes the incomplete run to the next run, whose message names it', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     const runId = await failAfterConfigure(harness);
     harness.intake.handle(sighted('a'));
     expect(harness.runs.last.task.incompleteRun).toBe(runId);
@@ -32,14 +32,14 @@ describe('a node that a run configured and could not restart', () => {
   });
 
   it('keeps the incomplete run after a reboot into provisioning mode', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     const runId = await failAfterConfigure(harness);
     harness.intake.handle(sighted('a', 2));
     expect(harness.runs.last.task.incompleteRun).toBe(runId);
   });
 
   it('is reported as perhaps configured if the result of Configure is unknown', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     harness.intake.handle(sighted('a'));
     const { runId } = harness.runs.last;
     await harness.end(failure('RPC_FAILED'), undefined, 'PERHAPS_CONFIGURED');
@@ -51,7 +51,7 @@ describe('a node that a run configured and could not restart', () => {
   });
 
   it('keeps the latest incomplete run across deferred runs', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     await failAfterConfigure(harness);
     const later = await failAfterConfigure(harness);
     harness.intake.handle(sighted('a'));
@@ -66,7 +66,7 @@ describe('a node that a run configured and could not restart', () => {
   });
 
   it('has no incomplete run once a later run restarts it', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     await failAfterConfigure(harness);
     harness.intake.handle(sighted('a'));
     await harness.end(provisioned);
@@ -77,7 +77,7 @@ describe('a node that a run configured and could not restart', () => {
   });
 
   it('has no incomplete run once it restarts by itself', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     const runId = await failAfterConfigure(harness);
     harness.intake.handle(provisionedEvent('a', 2, runId));
     harness.intake.handle(sighted('a', 3));
@@ -85,7 +85,7 @@ describe('a node that a run configured and could not restart', () => {
   });
 
   it('keeps the incomplete run if a snapshot replays a report from an earlier boot', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     harness.intake.handle(sighted('a'));
     await harness.end(provisioned);
     harness.intake.handle(provisionedEvent('a', 2, harness.runs.last.runId));
@@ -96,7 +96,7 @@ describe('a node that a run configured and could not restart', () => {
   });
 
   it('reports the incomplete run even if the next run is confirmed before it ends', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     const runId = await failAfterConfigure(harness);
     harness.intake.handle(sighted('a'));
     harness.intake.handle(provisionedEvent('a', 2, harness.runs.last.runId));
@@ -106,7 +106,7 @@ describe('a node that a run configured and could not restart', () => {
 
   it('keeps a run with an unsettled restart only while it stays in the same boot', async () => {
     for (const bootNumber of [1, 2]) {
-      const harness = new FleetHarness();
+      const harness = new SchedulerHarness();
       harness.intake.handle(sighted('a'));
       const { runId } = harness.runs.last;
       await harness.end(restartUnsettled, undefined, 'CONFIGURED');
@@ -119,7 +119,7 @@ describe('a node that a run configured and could not restart', () => {
 
 describe('an incomplete run', () => {
   it.each([-1, 0])('expires after two hours (%i ms)', async (offsetMs) => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     const runId = await failAfterConfigure(harness);
     await harness.clock.advance(2 * 3_600_000 + offsetMs);
     harness.intake.handle(sighted('a'));

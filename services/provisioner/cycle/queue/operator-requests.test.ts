@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { settle } from '../../../../test/support/fakes/fake-clock.js';
 import {
-  FleetHarness,
   failure,
   intervalMs,
   provisioned,
+  SchedulerHarness,
   supersededByBoot,
-} from '../../../../test/support/harnesses/fleet-harness.js';
+} from '../../../../test/support/harnesses/scheduler-harness.js';
 import {
   boot,
   gone,
@@ -26,34 +26,34 @@ function request(over: Partial<ProvisionParams> = {}): ProvisionParams {
   return { identity: a, by: 'ops', force: false, ...over };
 }
 
-/** Returns a fleet whose only worker is busy, so that further hosts are queued. */
-function busy(over: ConstructorParameters<typeof FleetHarness>[0] = {}): FleetHarness {
-  const harness = new FleetHarness(over);
+/** Returns a scheduler whose only worker is busy, so that further hosts are queued. */
+function busy(over: ConstructorParameters<typeof SchedulerHarness>[0] = {}): SchedulerHarness {
+  const harness = new SchedulerHarness(over);
   harness.intake.handle(sighted('busy'));
   return harness;
 }
 
-/** Returns a fleet in which node `a` is in the given state. */
-async function inState(state: HostState): Promise<FleetHarness> {
-  const harness = state === 'QUEUED' ? busy() : new FleetHarness();
+/** Returns a scheduler in which node `a` is in the given state. */
+async function inState(state: HostState): Promise<SchedulerHarness> {
+  const harness = state === 'QUEUED' ? busy() : new SchedulerHarness();
   harness.intake.handle(sighted('a'));
   if (state === 'HELD') await harness.end(provisioned);
   if (state === 'BACKING_OFF') {
     await harness.end({ kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: 3_600_000 });
   }
-  expect(harness.fleet.hostReader.get(a)?.state).toBe(state);
+  expect(harness.scheduler.hostReader.get(a)?.state).toBe(state);
   return harness;
 }
 
-function queueCauses({ sink }: FleetHarness): string[] {
+function queueCauses({ sink }: SchedulerHarness): string[] {
   return sink.of('HOST_QUEUED').flatMap((event) => (event.identity === a ? [event.cause] : []));
 }
 
 describe('a provision request', () => {
   it('admits and runs an unknown node that has been identified', () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     expect(
-      harness.fleet.requests.provision(
+      harness.scheduler.requests.provision(
         request({ identified: node('a', 1, elsewhere), addressOverridden: true }),
       ),
     ).toBe('DONE');
@@ -63,15 +63,15 @@ describe('a provision request', () => {
   });
 
   it('requires Identify for an unknown or held node', async () => {
-    expect(new FleetHarness().fleet.requests.provision(request())).toBe('NOT_IDENTIFIED');
+    expect(new SchedulerHarness().scheduler.requests.provision(request())).toBe('NOT_IDENTIFIED');
     const held = await inState('HELD');
-    expect(held.fleet.requests.provision(request())).toBe('NOT_IDENTIFIED');
-    expect(held.fleet.hostReader.get(a)?.state).toBe('HELD');
+    expect(held.scheduler.requests.provision(request())).toBe('NOT_IDENTIFIED');
+    expect(held.scheduler.hostReader.get(a)?.state).toBe('HELD');
   });
 
   it('ends a backoff without Identify', async () => {
     const harness = await inState('BACKING_OFF');
-    expect(harness.fleet.requests.provision(request())).toBe('DONE');
+    expect(harness.scheduler.requests.provision(request())).toBe('DONE');
     expect(queueCauses(harness)).toEqual(['ADMITTED', 'OPERATOR']);
     expect(harness.ran).toEqual(['a', 'a']);
   });
@@ -79,7 +79,7 @@ describe('a provision request', () => {
   it('runs a held host again if its node is in provisioning mode', async () => {
     const harness = await inState('HELD');
     harness.intake.handle(gone('a'));
-    expect(harness.fleet.requests.provision(request({ identified: node('a') }))).toBe('DONE');
+    expect(harness.scheduler.requests.provision(request({ identified: node('a') }))).toBe('DONE');
     expect(harness.ran).toEqual(['a', 'a']);
     expect(harness.runs.open).toHaveLength(1);
   });
@@ -87,7 +87,7 @@ describe('a provision request', () => {
   it('keeps the position of a queued host', async () => {
     const harness = await inState('QUEUED');
     harness.intake.handle(sighted('b'));
-    expect(harness.fleet.requests.provision(request({ force: true }))).toBe('DONE');
+    expect(harness.scheduler.requests.provision(request({ force: true }))).toBe('DONE');
     expect(queueCauses(harness)).toEqual(['ADMITTED']);
     await harness.end(provisioned);
     expect(harness.runs.last.task).toMatchObject({ node: { identity: 'a' }, force: true });
@@ -96,7 +96,7 @@ describe('a provision request', () => {
   it('does not affect a running host', async () => {
     const harness = await inState('RUNNING');
     expect(
-      harness.fleet.requests.provision(
+      harness.scheduler.requests.provision(
         request({ identified: node('a', 2, elsewhere), addressOverridden: true }),
       ),
     ).toBe('DONE');
@@ -107,7 +107,7 @@ describe('a provision request', () => {
   it('runs a stale host', async () => {
     const harness = busy();
     harness.intake.handle(sighted('stale'));
-    harness.fleet.requests.provision(request({ identified: node('a') }));
+    harness.scheduler.requests.provision(request({ identified: node('a') }));
     await harness.clock.advance(5 * intervalMs);
     await harness.end(provisioned);
     expect(harness.ran).toEqual(['busy', 'a']);
@@ -115,12 +115,12 @@ describe('a provision request', () => {
   });
 
   it('does not reset the count of consecutive failures', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     for (let times = 0; times < 3; times++) {
       harness.intake.handle(sighted('a'));
       await harness.end(failure());
     }
-    harness.fleet.requests.provision(request());
+    harness.scheduler.requests.provision(request());
     await harness.end(failure());
     expect(harness.sink.of('RUN_FINISHED').at(-1)).toMatchObject({
       nextState: 'BACKING_OFF',
@@ -129,9 +129,9 @@ describe('a provision request', () => {
   });
 
   it('does not count towards a provisioning loop', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     for (let times = 1; times <= 6; times++) {
-      harness.fleet.requests.provision(request({ identified: node('a', times) }));
+      harness.scheduler.requests.provision(request({ identified: node('a', times) }));
       await harness.end(provisioned);
     }
     expect(harness.ran).toHaveLength(6);
@@ -139,7 +139,7 @@ describe('a provision request', () => {
   });
 
   it('does not count a reprovisioned node towards a provisioning loop', async () => {
-    const harness = new FleetHarness();
+    const harness = new SchedulerHarness();
     for (let times = 1; times <= 6; times++) {
       harness.intake.handle(sighted('a', times));
       await harness.end(provisioned);
@@ -151,29 +151,31 @@ describe('a provision request', () => {
 });
 
 describe('a provision request is rejected', () => {
-  it('while the fleet is paused or stopping', async () => {
+  it('while the scheduler is paused or stopping', async () => {
     const harness = await inState('BACKING_OFF');
-    harness.fleet.pause();
-    expect(harness.fleet.requests.rejectReason(a)).toBe('PAUSED');
-    expect(harness.fleet.requests.provision(request())).toBe('PAUSED');
-    harness.fleet.resume();
-    expect(harness.fleet.requests.rejectReason(a)).toBeUndefined();
-    void harness.fleet.stop(1_000);
-    expect(harness.fleet.requests.provision(request())).toBe('STOPPING');
-    expect(harness.fleet.hostReader.get(a)?.state).toBe('BACKING_OFF');
+    harness.scheduler.pause();
+    expect(harness.scheduler.requests.rejectReason(a)).toBe('PAUSED');
+    expect(harness.scheduler.requests.provision(request())).toBe('PAUSED');
+    harness.scheduler.resume();
+    expect(harness.scheduler.requests.rejectReason(a)).toBeUndefined();
+    void harness.scheduler.stop(1_000);
+    expect(harness.scheduler.requests.provision(request())).toBe('STOPPING');
+    expect(harness.scheduler.hostReader.get(a)?.state).toBe('BACKING_OFF');
   });
 
   it('if the queue is full, without changing or dropping any host', async () => {
-    const harness = new FleetHarness({ queueLimit: 1 });
+    const harness = new SchedulerHarness({ queueLimit: 1 });
     harness.intake.handle(sighted('a'));
     await harness.end({ kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: 3_600_000 });
     harness.intake.handle(sighted('busy'));
     harness.intake.handle(sighted('b'));
-    expect(harness.fleet.requests.provision(request())).toBe('QUEUE_FULL');
-    expect(harness.fleet.hostReader.get(a)?.state).toBe('BACKING_OFF');
+    expect(harness.scheduler.requests.provision(request())).toBe('QUEUE_FULL');
+    expect(harness.scheduler.hostReader.get(a)?.state).toBe('BACKING_OFF');
     const c = request({ identity: identity('c'), identified: node('c') });
-    expect(harness.fleet.requests.provision(c)).toBe('QUEUE_FULL');
-    expect(harness.fleet.requests.provision(request({ identity: identity('b'), force: true }))).toBe('DONE');
+    expect(harness.scheduler.requests.provision(c)).toBe('QUEUE_FULL');
+    expect(harness.scheduler.requests.provision(request({ identity: identity('b'), force: true }))).toBe(
+      'DONE',
+    );
     expect(harness.sink.of('HOST_DROPPED')).toEqual([]);
     expect(harness.sink.of('HOST_RELEASED')).toEqual([]);
   });
@@ -182,7 +184,7 @@ describe('a provision request is rejected', () => {
 describe('an operator-supplied address', () => {
   it('overrides the sighted address until the run has ended', async () => {
     const harness = busy();
-    harness.fleet.requests.provision(
+    harness.scheduler.requests.provision(
       request({ identified: node('a', 1, elsewhere), addressOverridden: true }),
     );
     harness.intake.handle(sighted('a'));
@@ -193,33 +195,33 @@ describe('an operator-supplied address', () => {
     expect(harness.runs.last.task.node.address).toBe(elsewhere.address);
     await harness.end({ kind: 'DEFERRED', cause: 'HELPER_DEFERRED', message: '', retryAfterMs: 60_000 });
     harness.intake.handle(sighted('a'));
-    expect(harness.fleet.hostReader.get(a)?.node.address).toBe(node('a').address);
+    expect(harness.scheduler.hostReader.get(a)?.node.address).toBe(node('a').address);
   });
 
   it('applies to one boot, which another boot replaces only after a liveness check', async () => {
     const harness = busy();
     const identified = node('a', 1, elsewhere);
-    harness.fleet.requests.provision(request({ identified, addressOverridden: true }));
+    harness.scheduler.requests.provision(request({ identified, addressOverridden: true }));
     harness.stillThere.push(identified);
     harness.intake.handle(sighted('a', 2));
     await settle();
     expect(harness.sink.of('NODE_CONFLICT')).toHaveLength(1);
-    expect(harness.fleet.hostReader.get(a)?.node.address).toBe(elsewhere.address);
+    expect(harness.scheduler.hostReader.get(a)?.node.address).toBe(elsewhere.address);
     harness.stillThere.pop();
     harness.intake.handle(sighted('a', 2));
     await settle();
     // One failed check may be a stall, so a second one follows.
-    expect(harness.fleet.hostReader.get(a)?.node.address).toBe(elsewhere.address);
+    expect(harness.scheduler.hostReader.get(a)?.node.address).toBe(elsewhere.address);
     await harness.clock.advance(10_000);
-    expect(harness.fleet.hostReader.get(a)?.node).toEqual(node('a', 2));
+    expect(harness.scheduler.hostReader.get(a)?.node).toEqual(node('a', 2));
     harness.intake.handle(sighted('a', 2, { address: '192.0.2.99:7430' }));
-    expect(harness.fleet.hostReader.get(a)?.node.address).toBe('192.0.2.99:7430');
+    expect(harness.scheduler.hostReader.get(a)?.node.address).toBe('192.0.2.99:7430');
   });
 
   it('makes the identified boot current even if it was replaced', async () => {
     const harness = await inState('QUEUED');
     harness.intake.handle(sighted('a', 2));
-    harness.fleet.requests.provision(
+    harness.scheduler.requests.provision(
       request({ identified: node('a', 1, elsewhere), addressOverridden: true }),
     );
     await harness.end(provisioned);
@@ -232,7 +234,7 @@ describe('an operator-supplied address', () => {
 describe('a forced provision request', () => {
   it('lasts until a run ends without requeueing the host', async () => {
     const harness = await inState('BACKING_OFF');
-    harness.fleet.requests.provision(request({ force: true }));
+    harness.scheduler.requests.provision(request({ force: true }));
     expect(harness.runs.last.task.force).toBe(true);
     await harness.end(supersededByBoot);
     expect(harness.runs.last.task.force).toBe(true);
@@ -247,28 +249,28 @@ describe('a release request', () => {
     'releases a %s host, and the next sighting admits it again',
     async (state) => {
       const harness = await inState(state);
-      expect(harness.fleet.requests.release(a, 'ops')).toEqual({ previous: state, run: undefined });
-      expect(harness.fleet.hostReader.get(a)).toBeUndefined();
+      expect(harness.scheduler.requests.release(a, 'ops')).toEqual({ previous: state, run: undefined });
+      expect(harness.scheduler.hostReader.get(a)).toBeUndefined();
       expect(harness.sink.of('HOST_RELEASED').at(-1)).toMatchObject({ identity: 'a', cause: 'OPERATOR' });
       await harness.clock.advance(4 * 3_600_000);
       harness.intake.handle(sighted('a'));
-      expect(harness.fleet.hostReader.get(a)).toBeDefined();
+      expect(harness.scheduler.hostReader.get(a)).toBeDefined();
     },
   );
 
   it('returns undefined for an unknown host', () => {
-    expect(new FleetHarness().fleet.requests.release(a, 'ops')).toBeUndefined();
+    expect(new SchedulerHarness().scheduler.requests.release(a, 'ops')).toBeUndefined();
   });
 
   it('cancels the active run and releases the host when the run ends', async () => {
     const harness = await inState('RUNNING');
-    const released = harness.fleet.requests.release(a, 'ops');
+    const released = harness.scheduler.requests.release(a, 'ops');
     expect(harness.runs.last.interruptions).toEqual(['RELEASED']);
-    expect(harness.fleet.hostReader.get(a)?.state).toBe('RUNNING');
+    expect(harness.scheduler.hostReader.get(a)?.state).toBe('RUNNING');
     await harness.end({ kind: 'CANCELLED', cause: 'RELEASED' });
     expect(released).toMatchObject({ previous: 'RUNNING', run: { runId: harness.runs.last.runId } });
     expect(await released?.run?.outcome).toBe('CANCELLED');
-    expect(harness.fleet.hostReader.get(a)).toBeUndefined();
+    expect(harness.scheduler.hostReader.get(a)).toBeUndefined();
     expect(harness.sink.of('RUN_FINISHED').at(-1)?.nextState).toBe('RELEASED');
     expect(harness.sink.of('HOST_RELEASED').map(({ cause }) => cause)).toEqual(['OPERATOR']);
   });
@@ -277,21 +279,21 @@ describe('a release request', () => {
     'releases the host if its run ends as $kind',
     async (outcome) => {
       const harness = await inState('RUNNING');
-      const released = harness.fleet.requests.release(a, 'ops');
+      const released = harness.scheduler.requests.release(a, 'ops');
       harness.intake.handle(sighted('a', 2));
       await harness.end(outcome);
       expect(await released?.run?.outcome).toBe(outcome.kind);
-      expect(harness.fleet.hostReader.get(a)).toBeUndefined();
-      expect(harness.fleet.status.hosts).toEqual({ QUEUED: 0, RUNNING: 0, HELD: 0, BACKING_OFF: 0 });
+      expect(harness.scheduler.hostReader.get(a)).toBeUndefined();
+      expect(harness.scheduler.status.hosts).toEqual({ QUEUED: 0, RUNNING: 0, HELD: 0, BACKING_OFF: 0 });
     },
   );
 
   it('releases the host even if its node starts with the configuration in the meantime', async () => {
     const harness = await inState('RUNNING');
-    harness.fleet.requests.release(a, 'ops');
+    harness.scheduler.requests.release(a, 'ops');
     harness.intake.handle(provisionedEvent('a', 2, harness.runs.last.runId));
     expect(harness.runs.last.settled).toBe(true);
     await harness.end(provisioned);
-    expect(harness.fleet.hostReader.get(a)).toBeUndefined();
+    expect(harness.scheduler.hostReader.get(a)).toBeUndefined();
   });
 });

@@ -1,19 +1,17 @@
-// Applies operator requests to the fleet: provision a host now, or release it.
+// Applies operator requests to the scheduler: provision a host now, or release it.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { EventOf, EventSink } from '../../model/event.js';
+import type { EventOf } from '../../model/event.js';
 import type { SightedNode } from '../../model/node-event.js';
 import type { OutcomeKind } from '../../model/outcome.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { HostState } from './admission.js';
 import { type Host, newHost, type OperatorRequest, recordIdentified } from './host.js';
 import type { Hosts } from './hosts.js';
 
-export interface OperatorRequestsOptions {
+export interface OperatorRequestsOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly hosts: Hosts;
-  readonly sink: EventSink;
-  readonly clock: Clock;
-  /** Returns why the fleet is not admitting nodes or starting runs; undefined if it is. */
+  /** Returns why the scheduler is not admitting nodes or starting runs; undefined if it is. */
   readonly blockedReason: () => 'PAUSED' | 'STOPPING' | undefined;
   /** Called after a host has been queued. */
   readonly queued: () => void;
@@ -126,6 +124,6 @@ export class OperatorRequests {
     command: Pick<EventOf<'OPERATOR_COMMAND'>, 'action' | 'by' | 'force'>,
   ): void {
     const { address, bootId } = node;
-    this.#options.sink.publish({ type: 'OPERATOR_COMMAND', identity, ...command, address, bootId });
+    this.#options.events.publish({ type: 'OPERATOR_COMMAND', identity, ...command, address, bootId });
   }
 }

@@ -24,7 +24,8 @@ function newPause(store: PauseStore = new PauseFile(folder)): OperatorPause {
   return new OperatorPause({
     store,
     clock: new FakeClock(1_000),
-    sink,
+    events: sink,
+    signal: new AbortController().signal,
     paused: () => calls.push('paused'),
     resumed: () => calls.push('resumed'),
   });

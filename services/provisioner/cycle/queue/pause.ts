@@ -1,14 +1,12 @@
 // The operator's pause, persisted so that it survives a restart. In a cluster, it follows the shared store.
 
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import { messageOf } from '../../../../shared/errors.js';
-import type { EventSink } from '../../model/event.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { PauseRecord, PauseStore } from '../../state/store/pause-store.js';
 
-export interface PauseOptions {
+export interface PauseOptions extends Pick<Runtime, 'clock' | 'events' | 'signal'> {
   readonly store: PauseStore;
-  readonly clock: Clock;
-  readonly sink: EventSink;
   /** Called when a pause begins or is restored. */
   readonly paused: () => void;
   readonly resumed: () => void;
@@ -29,8 +27,6 @@ export class OperatorPause {
   #record: PauseRecord | undefined;
   /** Serialises writes to the store. */
   #lastWrite: Promise<void> = Promise.resolve();
-  #poll: Timer | undefined;
-  #closed = false;
 
   constructor(options: PauseOptions) {
     this.#options = options;
@@ -41,22 +37,21 @@ export class OperatorPause {
     return this.#record;
   }
 
-  /** Restores the stored pause, if there is one. */
+  /** Restores the stored pause, if there is one, and then follows a shared store. */
   async restore(): Promise<void> {
-    this.#adopt(await this.#options.store.load());
-    this.#schedulePoll();
+    const { store } = this.#options;
+    this.#adopt(await store.load());
+    if (store.pollMs === undefined) return;
+    // The event log reports the outage that makes a poll fail.
+    void repeat(this.#options, { everyMs: store.pollMs, waitsFirst: true }, () =>
+      this.refresh().catch(() => {}),
+    );
   }
 
   /** Applies a pause or resume that another member has stored. Rejects if the store cannot be read. */
   async refresh(): Promise<void> {
     const { store } = this.#options;
     if (store.pollMs !== undefined) await this.#serialise(async () => this.#adopt(await store.load()));
-  }
-
-  /** Stops following the store. */
-  close(): void {
-    this.#closed = true;
-    this.#poll?.cancel();
   }
 
   /**
@@ -68,7 +63,7 @@ export class OperatorPause {
     if (this.#options.store.pollMs !== undefined) return this.#changeShared('PAUSED', by, message);
     if (this.#record === undefined) {
       this.#record = { since: this.#options.clock.now(), by, message };
-      this.#options.sink.publish({ type: 'PAUSED', by, message });
+      this.#options.events.publish({ type: 'PAUSED', by, message });
       this.#options.paused();
     }
     return this.#persist();
@@ -83,7 +78,7 @@ export class OperatorPause {
     if (this.#options.store.pollMs !== undefined) return this.#changeShared('RESUMED', by, message);
     if (this.#record !== undefined) {
       this.#record = undefined;
-      this.#options.sink.publish({ type: 'RESUMED', by, message });
+      this.#options.events.publish({ type: 'RESUMED', by, message });
       this.#options.resumed();
     }
     return this.#persist();
@@ -91,13 +86,13 @@ export class OperatorPause {
 
   /** Writes before it takes effect, because a change that only this member applied would split the cluster. */
   #changeShared(type: 'PAUSED' | 'RESUMED', by: string, message: string): Promise<void> {
-    const { store, clock, sink } = this.#options;
+    const { store, clock, events } = this.#options;
     return this.#serialise(async () => {
       this.#adopt(await store.load());
       const record = type === 'PAUSED' ? { since: clock.now(), by, message } : undefined;
       if ((record === undefined) === (this.#record === undefined)) return;
       await (record === undefined ? store.clear() : store.save(record));
-      sink.publish({ type, by, message });
+      events.publish({ type, by, message });
       this.#adopt(record);
     }).catch((cause: unknown) => {
       const action = type === 'PAUSED' ? 'pause' : 'resume';
@@ -112,14 +107,6 @@ export class OperatorPause {
     this.#record = record;
     if (record !== undefined && !wasPaused) this.#options.paused();
     if (record === undefined && wasPaused) this.#options.resumed();
-  }
-
-  #schedulePoll(): void {
-    const { store, clock } = this.#options;
-    if (store.pollMs === undefined || this.#closed) return;
-    const next = () => this.#schedulePoll();
-    // The event log reports the outage that makes a poll fail.
-    this.#poll = clock.setTimer(store.pollMs, () => void this.refresh().then(next, next));
   }
 
   #serialise(work: () => Promise<void>): Promise<void> {

@@ -1,12 +1,10 @@
 // Handles the end of a run: emits RUN_FINISHED and moves the host to its next state.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
 import type { BootId } from '../../../../shared/model/identity.js';
-import type { EventSink } from '../../model/event.js';
 import { loopThreshold, loopWindowMs, recentReturns } from '../../model/node-past.js';
 import type { RecordedRun, RecordOf } from '../../model/node-record.js';
 import type { Outcome } from '../../model/outcome.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { RunResult } from '../run/run.js';
 import {
   afterRun,
@@ -19,13 +17,10 @@ import type { Enqueuer } from './enqueuer.js';
 import { type Host, learnBootOfRun } from './host.js';
 import type { Hosts } from './hosts.js';
 
-export interface RunCompletionOptions {
+export interface RunCompletionOptions extends Pick<Runtime, 'clock' | 'random' | 'events'> {
   readonly hosts: Hosts;
   readonly recordOf: RecordOf;
-  readonly clock: Clock;
   readonly enqueuer: Enqueuer;
-  readonly random: Random;
-  readonly sink: EventSink;
   readonly policy: () => DispositionPolicy;
   /** Checked before a node is admitted again. */
   readonly mayAdmit: () => boolean;
@@ -87,8 +82,8 @@ export class RunCompletionHandler {
     incompleteRun?: RecordedRun,
   ): void {
     const { runId, outcome, durationMs, lastStep } = result;
-    const { sink } = this.#options;
-    sink.publish({
+    const { events } = this.#options;
+    events.publish({
       type: 'RUN_FINISHED',
       identity,
       runId,
@@ -113,7 +108,7 @@ export class RunCompletionHandler {
     });
     if (history.loopCount >= loopThreshold) {
       const backoffMs = 'ms' in next ? next.ms : 0;
-      sink.publish({
+      events.publish({
         type: 'PROVISION_LOOP',
         identity,
         times: history.loopCount,

@@ -1,9 +1,13 @@
-// Tests how the helper's circuit breaker affects the fleet.
+// Tests how the helper's circuit breaker affects the scheduler.
 
 import { describe, expect, it } from 'vitest';
 import { settle } from '../../../../test/support/fakes/fake-clock.js';
 import type { FakeRun } from '../../../../test/support/fakes/fake-runs.js';
-import { FleetHarness, failure, provisioned } from '../../../../test/support/harnesses/fleet-harness.js';
+import {
+  failure,
+  provisioned,
+  SchedulerHarness,
+} from '../../../../test/support/harnesses/scheduler-harness.js';
 import { sighted } from '../../../../test/support/node-events.js';
 import type { Outcome } from '../../model/outcome.js';
 import type { HelperFailure } from '../run/helper-breaker.js';
@@ -11,11 +15,11 @@ import type { HelperFailure } from '../run/helper-breaker.js';
 const helperFailed: HelperFailure = { kind: 'FAILED', reason: 'HELPER_EXIT', message: 'exit code 3' };
 const cancelled = (cause: 'BREAKER' | 'PAUSED'): Outcome => ({ kind: 'CANCELLED', cause });
 
-/** A fleet whose runs report helper results to the breaker on demand. */
-class Harness extends FleetHarness {
+/** A scheduler whose runs report helper results to the breaker on demand. */
+class Harness extends SchedulerHarness {
   constructor(workers: number, limit: number, names: string) {
     super({ workers }, limit);
-    for (const name of names) this.fleet.handle(sighted(name));
+    for (const name of names) this.scheduler.handle(sighted(name));
   }
 
   /** Returns the node's active run. */
@@ -62,8 +66,8 @@ class Harness extends FleetHarness {
   }
 
   get queued(): string[] {
-    const names = new Set(this.fleet.hostReader.page(allHosts).hosts.map(({ identity }) => identity));
-    return [...this.fleet.hostReader.queuePositions(names).keys()];
+    const names = new Set(this.scheduler.hostReader.page(allHosts).hosts.map(({ identity }) => identity));
+    return [...this.scheduler.hostReader.queuePositions(names).keys()];
   }
 
   outcomesOf(name: string): string[] {
@@ -73,7 +77,7 @@ class Harness extends FleetHarness {
 
 const allHosts = { after: '', prefix: '', states: undefined, size: 1_000 };
 
-describe('a fleet whose helper keeps failing', () => {
+describe('a scheduler whose helper keeps failing', () => {
   it('stops starting runs at the limit, and cancels the run that opened the breaker', async () => {
     const harness = new Harness(1, 3, 'abcde');
     await harness.fails('a', 'b', 'c');
@@ -84,7 +88,7 @@ describe('a fleet whose helper keeps failing', () => {
     ]);
     expect(harness.running).toEqual([]);
     expect(harness.queued).toEqual(['c', 'd', 'e']);
-    expect(harness.fleet.status.busyWorkers).toBe(0);
+    expect(harness.scheduler.status.busyWorkers).toBe(0);
   });
 
   it('returns interrupted hosts to the head of the queue in their original order', async () => {
@@ -100,7 +104,7 @@ describe('a fleet whose helper keeps failing', () => {
     await harness.fails('a');
     harness.run('b').end(provisioned);
     await settle();
-    expect(harness.fleet.status.hosts).toMatchObject({ QUEUED: 2, HELD: 1 });
+    expect(harness.scheduler.status.hosts).toMatchObject({ QUEUED: 2, HELD: 1 });
     expect(harness.running).toEqual([]);
   });
 
@@ -124,9 +128,9 @@ describe('a fleet whose helper keeps failing', () => {
   it('does not count cancelled runs as node failures', async () => {
     const harness = new Harness(1, 2, 'a');
     await harness.end(failure());
-    harness.fleet.handle(sighted('a'));
+    harness.scheduler.handle(sighted('a'));
     await harness.fails('a');
-    harness.fleet.handle(sighted('a'));
+    harness.scheduler.handle(sighted('a'));
     await harness.fails('a');
     await harness.next();
     await harness.fails('a');
@@ -152,7 +156,7 @@ describe('a fleet whose helper keeps failing', () => {
       harness.run(name).end(provisioned);
       await settle();
     }
-    expect(harness.fleet.status.hosts).toMatchObject({ QUEUED: 0, HELD: 6 });
+    expect(harness.scheduler.status.hosts).toMatchObject({ QUEUED: 0, HELD: 6 });
     expect(harness.sink.of('BREAKER_CLOSED')).toHaveLength(1);
   });
 
@@ -166,8 +170,8 @@ describe('a fleet whose helper keeps failing', () => {
     expect(harness.running).toEqual(['c']);
     await harness.end(failure('UNREACHABLE'));
     expect(harness.running).toEqual([]);
-    expect(harness.fleet.status.queued).toBe(0);
-    harness.fleet.handle(sighted('d'));
+    expect(harness.scheduler.status.queued).toBe(0);
+    harness.scheduler.handle(sighted('d'));
     expect(harness.running).toEqual(['d']);
   });
 
@@ -175,7 +179,7 @@ describe('a fleet whose helper keeps failing', () => {
     const harness = new Harness(1, 1, 'ab');
     await harness.fails('a');
     const request = { identity: sighted('a').node.identity, by: 'ops', force: false };
-    expect(harness.fleet.requests.provision(request)).toBe('DONE');
+    expect(harness.scheduler.requests.provision(request)).toBe('DONE');
     expect(harness.running).toEqual([]);
     expect(await harness.next()).toBe('a');
     await harness.fails('a');
@@ -187,11 +191,11 @@ describe('a fleet whose helper keeps failing', () => {
     await harness.fails('a');
     await harness.cancel('b');
     expect(await harness.next()).toBe('a');
-    harness.fleet.pause();
+    harness.scheduler.pause();
     expect(harness.run('a').interruptions).toEqual(['PAUSED']);
     await harness.end(cancelled('PAUSED'));
     expect(await harness.next()).toBeUndefined();
-    harness.fleet.resume();
+    harness.scheduler.resume();
     expect(harness.running).toEqual(['a']);
     await harness.fails('a');
     expect(harness.queued).toEqual(['b', 'c', 'a']);
@@ -201,7 +205,7 @@ describe('a fleet whose helper keeps failing', () => {
     const harness = new Harness(1, 1, 'ab');
     await harness.fails('a');
     expect(await harness.next()).toBe('a');
-    harness.fleet.requests.release(sighted('a').node.identity, 'ops');
+    harness.scheduler.requests.release(sighted('a').node.identity, 'ops');
     await harness.end({ kind: 'CANCELLED', cause: 'RELEASED' });
     expect(harness.running).toEqual(['b']);
     expect(harness.sink.of('HOST_RELEASED').map(({ identity }) => identity)).toEqual(['a']);
@@ -210,7 +214,7 @@ describe('a fleet whose helper keeps failing', () => {
   it('does not probe while stopping', async () => {
     const harness = new Harness(1, 1, 'ab');
     await harness.fails('a');
-    await harness.fleet.stop(20_000);
+    await harness.scheduler.stop(20_000);
     expect(await harness.next()).toBeUndefined();
   });
 });

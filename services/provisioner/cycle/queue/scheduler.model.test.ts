@@ -1,11 +1,11 @@
-// Property test: the fleet's invariants hold for any sequence of node events, run outcomes, helper failures, pauses
+// Property test: the scheduler's invariants hold for any sequence of node events, run outcomes, helper failures, pauses
 // and delays.
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { settle } from '../../../../test/support/fakes/fake-clock.js';
 import type { FakeRun } from '../../../../test/support/fakes/fake-runs.js';
-import { FleetHarness } from '../../../../test/support/harnesses/fleet-harness.js';
+import { SchedulerHarness } from '../../../../test/support/harnesses/scheduler-harness.js';
 import { gone, provisionedEvent, sighted } from '../../../../test/support/node-events.js';
 import type { Outcome } from '../../model/outcome.js';
 
@@ -83,7 +83,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-class Simulation extends FleetHarness {
+class Simulation extends SchedulerHarness {
   paused = false;
   #startedWhenPaused = 0;
   /** Runs that had started when the breaker opened; undefined while it is closed. */
@@ -132,11 +132,11 @@ class Simulation extends FleetHarness {
       case 'PAUSE':
         this.paused = true;
         this.#startedWhenPaused = this.runs.all.length;
-        this.fleet.pause();
+        this.scheduler.pause();
         break;
       case 'RESUME':
         this.paused = false;
-        this.fleet.resume();
+        this.scheduler.resume();
         break;
       case 'WAIT':
         await this.clock.advance(action.ms);
@@ -149,7 +149,7 @@ class Simulation extends FleetHarness {
     this.#checkNewRuns();
     this.#checkProbes();
     const open = this.runs.open.map(({ task }) => task.node.identity);
-    const { hosts, queued, busyWorkers } = this.fleet.status;
+    const { hosts, queued, busyWorkers } = this.scheduler.status;
     expect(new Set(open).size, 'one identity never has two runs at once').toBe(open.length);
     expect(open.length).toBeLessThanOrEqual(workers);
     expect([busyWorkers, hosts.RUNNING]).toEqual([open.length, open.length]);
@@ -224,7 +224,7 @@ class Simulation extends FleetHarness {
     await this.take({ do: 'WAIT', ms: dayMs });
     await this.#endAllRuns();
     await this.take({ do: 'WAIT', ms: dayMs });
-    expect(this.fleet.status.hosts, 'no host is stuck in a state').toEqual({
+    expect(this.scheduler.status.hosts, 'no host is stuck in a state').toEqual({
       QUEUED: 0,
       RUNNING: 0,
       HELD: 0,
@@ -240,7 +240,7 @@ class Simulation extends FleetHarness {
   }
 }
 
-it('keeps the fleet invariants for any sequence of steps', async () => {
+it('keeps the scheduler invariants for any sequence of steps', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 60 }), fc.boolean(), async (steps, incumbentAnswers) => {
       const simulation = new Simulation(incumbentAnswers);

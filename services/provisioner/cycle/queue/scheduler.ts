@@ -1,13 +1,13 @@
-// The fleet: applies node events to hosts through the admission table, and schedules runs on the workers.
+// Applies node events to hosts through the admission table, and schedules runs on the workers.
 
 import type { Clock } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
 import { findCause } from '../../../../shared/model/causes.js';
 import type { BootId, Identity } from '../../../../shared/model/identity.js';
-import type { EventSink, ReleaseCause } from '../../model/event.js';
+import type { ReleaseCause } from '../../model/event.js';
 import type { HostEvent } from '../../model/node-event.js';
 import { isUpgradedBoot } from '../../model/node-past.js';
 import { lastFinishedRun, type RecordOf } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { StartRun } from '../run/run.js';
 import { type ActivationFailuresOptions, handleActivationFailure } from './activation-failures.js';
 import { type Action, admission, classifyEvent, type HostState } from './admission.js';
@@ -21,40 +21,37 @@ import { RunCompletionHandler } from './run-completion.js';
 import type { StalenessPolicy } from './staleness.js';
 import { Workers } from './workers.js';
 
-export interface FleetOptions {
+export interface SchedulerOptions extends Pick<Runtime, 'clock' | 'random' | 'events'> {
   /** The maximum number of concurrent runs. */
   readonly workers: number;
   /** The maximum number of queued hosts. */
   readonly queueLimit: number;
   readonly holdMs: number;
   readonly backoffMaxMs: number;
-  readonly clock: Clock;
-  readonly random: Random;
   readonly staleness: StalenessPolicy;
   /** Must be the same breaker that runs report helper results to. */
   readonly breaker: Breaker;
   readonly startRun: StartRun;
-  /** The fleet keeps no history of its own. A record must include each event as soon as `sink` has received it. */
+  /** The scheduler keeps no history of its own. A record must include each event as soon as `events` has received it. */
   readonly recordOf: RecordOf;
   readonly hasNewContent?: EnqueuerOptions['hasNewContent'];
   /** Called just before a host is released. */
   readonly onRelease?: (host: HostView, cause: ReleaseCause) => void;
-  readonly sink: EventSink;
   /** In a cluster, returns false while this member may start no run. */
   readonly hasLease?: () => boolean;
   /** In a cluster, returns false if another member is responsible for the node. */
   readonly isAssigned?: (identity: Identity) => boolean;
 }
 
-/** A snapshot of the fleet's counts. */
-export interface FleetStatus {
+/** A snapshot of the scheduler's counts. */
+export interface SchedulerStatus {
   readonly hosts: Readonly<Record<HostState, number>>;
   readonly queued: number;
   readonly oldestQueuedMs: number;
   readonly busyWorkers: number;
 }
 
-/** What the fleet did with an event from discovery. */
+/** The result of handling an event from discovery. */
 export type Verdict =
   | { readonly kind: 'ACCEPTED' }
   /** The event is about a boot that is not the node's current one. */
@@ -62,7 +59,7 @@ export type Verdict =
   /** The event was not applied, because it may come from another machine than the host's. */
   | { readonly kind: 'CONTESTED'; readonly incumbent: Pick<Host, 'node' | 'left'> };
 
-export class Fleet {
+export class Scheduler {
   readonly hostReader: HostReader;
   readonly requests: OperatorRequests;
   readonly #clock: Clock;
@@ -76,7 +73,7 @@ export class Fleet {
   #paused = false;
   #stopping = false;
 
-  constructor(options: FleetOptions) {
+  constructor(options: SchedulerOptions) {
     const { clock, staleness, holdMs, backoffMaxMs } = options;
     const hosts = new Hosts({
       ...options,
@@ -111,7 +108,7 @@ export class Fleet {
     });
   }
 
-  get status(): FleetStatus {
+  get status(): SchedulerStatus {
     return {
       hosts: this.#hosts.counts,
       queued: this.#hosts.queued,

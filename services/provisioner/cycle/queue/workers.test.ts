@@ -19,7 +19,7 @@ async function workerThatTakes(change: (host: Host) => void) {
   const runs = new FakeRuns();
   const staleness = new StalenessPolicy(clock, intervalMs);
   staleness.synced('discovery-1:7412', intervalMs);
-  const hosts = new Hosts({ clock, sink, queueLimit: 1 });
+  const hosts = new Hosts({ clock, events: sink, queueLimit: 1 });
   const host = newHost(node('a'), clock.monotonic());
   hosts.admit(host);
   change(host);
@@ -31,9 +31,9 @@ async function workerThatTakes(change: (host: Host) => void) {
     hosts,
     recordOf: () => undefined,
     staleness,
-    breaker: new Breaker({ limit: 1, clock, random: () => 0.5, sink }),
+    breaker: new Breaker({ limit: 1, clock, random: () => 0.5, events: sink }),
     startRun: runs.start,
-    sink,
+    events: sink,
     mayStart: () => true,
     ended: (_host, result) => results.push(result),
   }).fill();

@@ -1,26 +1,23 @@
 // The worker pool: dequeues hosts, checks that each still needs a run, and limits the number of concurrent runs.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import { type Identity, newRunId } from '../../../../shared/model/identity.js';
-import type { EventSink } from '../../model/event.js';
 import { incompleteRun, recentFailures, upgradedFrom } from '../../model/node-past.js';
 import type { RecordedRun, RecordOf } from '../../model/node-record.js';
 import type { Interruption, Outcome } from '../../model/outcome.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { RunInProgress, RunResult, StartRun } from '../run/run.js';
 import type { Breaker } from './breaker.js';
 import type { Host } from './host.js';
 import type { Hosts } from './hosts.js';
 import { type StalenessPolicy, staleAfterIntervals } from './staleness.js';
 
-export interface WorkersOptions {
+export interface WorkersOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly workers: number;
   readonly hosts: Hosts;
   readonly recordOf: RecordOf;
   readonly staleness: StalenessPolicy;
   readonly breaker: Pick<Breaker, 'mayStart' | 'started' | 'ended'>;
   readonly startRun: StartRun;
-  readonly sink: EventSink;
-  readonly clock: Clock;
   /** Checked before each run. */
   readonly mayStart: () => boolean;
   /** Returns false if another member of the cluster is responsible for the node. */
@@ -111,9 +108,9 @@ export class Workers {
   }
 
   #publishStart({ identity, node }: Host, { runId, fence }: Pick<RunInProgress, 'runId' | 'fence'>): void {
-    const { sink, recordOf, clock } = this.#options;
+    const { events, recordOf, clock } = this.#options;
     const { bootId, address } = node;
     const failuresInRow = recentFailures(recordOf(identity), clock.now());
-    sink.publish({ type: 'RUN_STARTED', identity, runId, fence, bootId, address, failuresInRow });
+    events.publish({ type: 'RUN_STARTED', identity, runId, fence, bootId, address, failuresInRow });
   }
 }

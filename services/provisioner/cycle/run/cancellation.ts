@@ -1,6 +1,9 @@
 // Tracks whether a run must end early: interruptions, the run timeout, the node's confirmation and service
 // shutdown. After the point of no return (the first Configure attempt), interruptions and the timeout are
 // ignored.
+//
+// For example, a pause during the helper's call ends the run as CANCELLED. The same pause just after Configure was sent
+// has no effect, and the run goes on to Restart, because the node would otherwise stay configured without a restart.
 
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';

@@ -4,8 +4,8 @@
 import { randomBytes } from 'node:crypto';
 import type { CredentialList } from '../../../../shared/model/installation.js';
 import type { IssuedCertificates } from '../../model/certificate-request.js';
-import type { Configuration } from '../../model/configuration.js';
 import type { HelperReply } from '../../model/helper.js';
+import type { Configuration } from '../../model/node-agent.js';
 import { valuesForAgent } from './secret-values.js';
 
 /** The server token and encrypted key issued to a node. */

@@ -1,8 +1,7 @@
 // Calls nodes outside a run: checks that a boot is still alive, and polls for confirmations.
 
 import { backoffMs } from '../../../../shared/async/backoff.js';
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
+import { sleep } from '../../../../shared/async/clock.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import {
   type Dial,
@@ -12,6 +11,7 @@ import {
   type RunStatus,
 } from '../../model/node-agent.js';
 import type { SightedNode } from '../../model/node-event.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { PendingConfirmation, PollConfirmation } from '../confirmations.js';
 import { awaitsStream } from './retry/retry-policy.js';
 import { getRunStatus } from './retry/run-status.js';
@@ -41,11 +41,9 @@ export function createIncumbentCheck({
   };
 }
 
-export interface ConfirmationPollerOptions extends ProbeOptions {
+export interface ConfirmationPollerOptions extends ProbeOptions, Pick<Runtime, 'clock' | 'random'> {
   readonly rpcTimeoutMs: number;
   readonly tokens: () => readonly Secret[];
-  readonly clock: Clock;
-  readonly random: Random;
   /** Maximum number of concurrent polls. Further polls wait for their next round. Default 64. */
   readonly concurrency?: number;
 }

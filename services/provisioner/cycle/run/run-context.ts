@@ -1,7 +1,5 @@
 // Defines the settings, dependencies and state that a run's steps share, and helpers for reporting failures.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import type { Credential, CredentialId, CredentialList } from '../../../../shared/model/installation.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
@@ -12,10 +10,9 @@ import type { DenyList } from '../../content/csr/deny-list.js';
 import type { SigningSource } from '../../content/tokens/signing.js';
 import type { IssuedCertificates } from '../../model/certificate-request.js';
 import type { Deliveries, Delivery } from '../../model/delivery.js';
-import type { DeliveryMatch, NodeReport } from '../../model/delivery-match.js';
-import type { EventSink, FailedAttempt, StepName } from '../../model/event.js';
-import type { Comparison, Fingerprint } from '../../model/fingerprint.js';
-import type { Helper, HelperReply } from '../../model/helper.js';
+import type { DeliveryMatch } from '../../model/delivery-match.js';
+import type { FailedAttempt, StepName } from '../../model/event.js';
+import { type Helper, type HelperInput, type HelperReply, supportOf } from '../../model/helper.js';
 import type { IncompleteState } from '../../model/incomplete-run.js';
 import type { Inventory } from '../../model/inventory.js';
 import type { VerifiedJoin } from '../../model/join.js';
@@ -26,10 +23,9 @@ import type {
   NodeDescription,
   NodeKey,
 } from '../../model/node-agent.js';
-import type { NodeRecord } from '../../model/node-record.js';
 import type { Outcome } from '../../model/outcome.js';
-import type { RenewalSite } from '../../model/renewal-cause.js';
 import type { RunBindings } from '../../model/run-bindings.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { VerifiedTpm } from '../../model/tpm.js';
 import type { Span } from '../../model/trace.js';
 import type { Confirmations } from '../confirmations.js';
@@ -37,23 +33,8 @@ import type { RunCancellation } from './cancellation.js';
 import type { IssuedCredentials } from './configuration.js';
 import type { HelperBreaker } from './helper-breaker.js';
 import type { Progress } from './progress.js';
-import type { Fetched, FetchedToken, RunTask, UpdateOutcome, UpdateVerdict } from './run.js';
+import type { Fetched, FetchedToken, RunTask } from './run.js';
 import type { Session } from './session.js';
-
-/** Logs messages that are not provisioning events. A pino logger satisfies this interface. */
-export interface RunLog {
-  info(fields: RunLogFields, message: string): void;
-  warn(fields: RunLogFields, message: string): void;
-  error(fields: RunLogFields & { readonly err: unknown }, message: string): void;
-}
-
-export interface RunLogFields {
-  /** Stable snake_case name of the log line. */
-  readonly event: string;
-  readonly identity: Identity;
-  readonly run_id: RunId;
-  readonly step?: StepName;
-}
 
 export interface RunSettings {
   readonly identifyTimeoutMs: number;
@@ -103,35 +84,21 @@ export interface Enrolment {
   readonly serverJwtValidityMs: number;
 }
 
-/** The checks that apply only to updates and renewals. They reject if the store fails. */
-export interface UpdateChecks {
-  /** Returns true if the rollout still runs, and the node is still in progress in it. */
-  mayBegin(rollout: string, identity: Identity): Promise<boolean>;
-  /** Compares the helper's current dry runs with the plan. */
-  recheckHelper(record: NodeRecord, fingerprint: Fingerprint): Promise<Comparison>;
-  /** Reads the store, because a process that has just started may not know yet. */
-  isEnrolmentOpen(): Promise<boolean>;
-}
-
 /** Receives each reply of a profile or the helper, before the run acts on it. */
 export interface ReplyObserver {
   observe(run: RunContext, reply: HelperReply): void;
 }
 
 /** The services that a run uses. */
-export interface RunDependencies {
+export interface RunDependencies extends Pick<Runtime, 'clock' | 'log' | 'random' | 'events'> {
   readonly settings: RunSettings;
   readonly helper: Helper;
   readonly breaker: HelperBreaker;
   readonly enrolment: Enrolment;
   /** Returns the site's current provisioning secrets, newest first; empty if it has none. */
   readonly tokens: () => readonly Secret[];
-  readonly events: EventSink;
-  readonly clock: Clock;
-  readonly random: Random;
   /** Returns 32 random bytes. */
   readonly newNonce: () => Uint8Array;
-  readonly log: RunLog;
   /** Returns the current interval between sightings of a live node, which discovery can change. */
   readonly intervalMs: () => number;
   readonly confirmations: Pick<Confirmations, 'expect' | 'runEnded'>;
@@ -139,10 +106,6 @@ export interface RunDependencies {
   readonly ignoredUpgrades?: ReplyObserver | undefined;
   /** Returns a run of the configuration that the site last delivered to a node, from its record. */
   readonly lastDeliveredTo?: (identity: Identity) => RunId | undefined;
-  /** Returns undefined if the site has no profiles. */
-  readonly profilesRevision?: () => string | undefined;
-  readonly updateChecks?: UpdateChecks;
-  readonly renewalSite?: () => RenewalSite;
   readonly bindings?: RunBindings;
   /** In a cluster, returns false if this member's lease may have expired. */
   readonly hasLease?: () => boolean;
@@ -155,6 +118,8 @@ export interface RunContext extends RunDependencies {
   readonly cancellation: RunCancellation;
   /** Updated for status queries. */
   readonly progress: Progress;
+  /** Set if the run changes a configured node in place. */
+  readonly update?: UpdateState;
   /** Node data cached for the next run of the same boot. */
   fetched: Fetched | undefined;
   /** The current step's span, if tracing is on. */
@@ -171,15 +136,6 @@ export interface RunContext extends RunDependencies {
   csr?: NodeCsr;
   /** From the helper. For a renewal, it is reduced to the credentials. */
   reply?: HelperReply;
-  /** What an updated node has now, and how that relates to its stored deliveries. */
-  report?: NodeReport;
-  match?: DeliveryMatch;
-  /** The credentials for which a renewal is needed. */
-  due?: readonly Credential[];
-  /** The credentials that an update or a renewal replaces, and those that it leaves on the node. */
-  selection?: { readonly ids: readonly CredentialId[]; readonly staying: readonly Credential[] };
-  /** The configuration that an update or a renewal sends. */
-  delivery?: Delivery | undefined;
   /** Set when the delivery is stored. */
   credentialList?: CredentialList;
   /** Issued once per pass through the steps. */
@@ -197,6 +153,25 @@ export interface RunContext extends RunDependencies {
   configured?: IncompleteState;
 }
 
+/** The state of an update or a renewal that the shared steps read. */
+export interface UpdateState {
+  readonly kind: 'update' | 'renewal';
+  /** Every attempt of an update has the same ID. */
+  readonly runId: RunId;
+  /** How the node's installation relates to its stored deliveries. */
+  match?: DeliveryMatch;
+  /** The credentials that the run replaces, and those that it leaves on the node. */
+  selection?: { readonly ids: readonly CredentialId[]; readonly staying: readonly Credential[] };
+  /** The configuration that the run sends. */
+  delivery?: Delivery;
+}
+
+/** Ends a run without a change to the node. Only updates and renewals have verdicts. */
+export interface VerdictResult<Verdict> {
+  readonly kind: 'VERDICT';
+  readonly outcome: Verdict;
+}
+
 /** How a step ended. */
 export type StepResult =
   /** Nothing to do. */
@@ -205,13 +180,11 @@ export type StepResult =
   | { readonly kind: 'COMPLETED'; readonly tries: number; readonly outcome?: Outcome }
   /** The step did not succeed, and the run ends. */
   | { readonly kind: 'ENDED'; readonly outcome: Outcome }
-  /** An update or a renewal ends without a change to the node. */
-  | { readonly kind: 'VERDICT'; readonly outcome: UpdateVerdict }
   /** The cached node data is invalid. `outcome` applies if the run has already started over. */
   | { readonly kind: 'START_OVER'; readonly outcome: Outcome };
 
 /** Returns undefined if the run goes on after the step. */
-export function outcomeOf(result: StepResult): UpdateOutcome | undefined {
+export function outcomeOf(result: StepResult): Outcome | undefined {
   return result.kind === 'SKIPPED' ? undefined : result.outcome;
 }
 
@@ -223,6 +196,32 @@ export function outcomeOf(result: StepResult): UpdateOutcome | undefined {
 export function required<T>(value: T | undefined, name: string): T {
   if (value === undefined) throw new Error(`${name} is not known yet`);
   return value;
+}
+
+/** Returns the helper's input for the run's node. */
+export function inputOf({
+  task,
+  node,
+  csr,
+  key,
+  inventory,
+  token,
+  tpm,
+  join,
+  bindings,
+}: RunContext): HelperInput {
+  return {
+    identity: task.node.identity,
+    csr,
+    key,
+    inventory: required(inventory, 'the inventory'),
+    claimsJson: token?.claimsJson,
+    ...(bindings !== undefined && bindings.mode !== 'off' && { nodeKey: node?.nodeKey ?? null }),
+    ...(bindings?.tpms && { tpm: tpm ?? null }),
+    ...(join && { join }),
+    previous: task.previous,
+    ...supportOf(required(node, 'the node')),
+  };
 }
 
 /** Caches node data for later runs of the same boot. */

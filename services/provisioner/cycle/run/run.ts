@@ -1,18 +1,15 @@
-// Defines the interface between the fleet, which schedules runs, and a run, which executes the steps.
+// Defines the interface between the scheduler, which schedules runs, and a run, which executes the steps.
 
-import type { DownloadProgress } from '../../../../shared/model/agent-upgrade.js';
 import type { BootId, RunId } from '../../../../shared/model/identity.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
-import type { NodeReport } from '../../model/delivery-match.js';
-import type { StepName, UpdateRequest } from '../../model/event.js';
+import type { StepName } from '../../model/event.js';
 import type { HelperInput, HelperReply } from '../../model/helper.js';
 import type { IncompleteState } from '../../model/incomplete-run.js';
 import type { Inventory } from '../../model/inventory.js';
 import type { IssuedCertificate } from '../../model/issued-certificate.js';
 import type { NodeKey } from '../../model/node-agent.js';
 import type { SightedNode } from '../../model/node-event.js';
-import type { NodeRecord, WaitingRenewal } from '../../model/node-record.js';
-import type { Interruption, Outcome, UpdateFailureReason } from '../../model/outcome.js';
+import type { Interruption, Outcome } from '../../model/outcome.js';
 import type { RunProgress } from './progress.js';
 
 /** The result of GetJwt. */
@@ -58,29 +55,7 @@ export interface RunTask {
   readonly previous?: HelperInput['previous'];
   /** True if an operator allows overtaking a fence that is far ahead of the clock. */
   readonly force?: boolean;
-  /** Set if the run changes a configured node in place. */
-  readonly update?: UpdateTask;
 }
-
-export interface UpdateTask extends Omit<UpdateRequest, 'by' | 'deadline'> {
-  /** The node's record when the attempt began. */
-  readonly record: NodeRecord;
-  /** Every attempt of an update has the same ID. */
-  readonly runId: RunId;
-  readonly kind: 'update' | 'renewal';
-}
-
-/** Why an update or a renewal sent nothing. */
-export type UpdateVerdict =
-  /** An earlier attempt has succeeded. */
-  | { readonly kind: 'INSTALLED' }
-  /** Another attempt follows when the node has its agent release. */
-  | { readonly kind: 'DOWNLOADING'; readonly progress: DownloadProgress }
-  /** If some credentials must wait, the next renewal leaves them out. */
-  | { readonly kind: 'UNCHANGED'; readonly waits?: readonly WaitingRenewal[] }
-  | { readonly kind: 'DECLINED'; readonly reason: UpdateFailureReason; readonly message: string };
-
-export type UpdateOutcome = Outcome | UpdateVerdict;
 
 export interface RunResult<End = Outcome> {
   readonly runId: RunId;
@@ -99,8 +74,6 @@ export interface RunResult<End = Outcome> {
   readonly certificates?: readonly IssuedCertificate[] | undefined;
   /** Set if a profile replied. */
   readonly profile?: HelperReply['profile'] | undefined;
-  /** What the node of an update or a renewal had installed, if the run got that far. */
-  readonly report?: NodeReport | undefined;
   readonly durationMs: number;
 }
 
@@ -110,7 +83,7 @@ export interface RunInProgress<End = Outcome> {
   /** The current fence. It changes if the run overtakes another fence. */
   readonly fence: bigint;
   /**
-   * The boot ID that Identify returned; undefined until then. It lets the fleet recognise that a later
+   * The boot ID that Identify returned; undefined until then. It lets the scheduler recognise that a later
    * sighting of this boot is not a new boot.
    */
   readonly bootId?: BootId | undefined;
@@ -131,5 +104,5 @@ export interface RunInProgress<End = Outcome> {
   shortenDeadlines(graceMs: number): void;
 }
 
-/** Starts a run. The run publishes step events; the fleet publishes RUN_STARTED and RUN_FINISHED. */
-export type StartRun<End = Outcome> = (task: RunTask) => RunInProgress<End>;
+/** Starts a run. The run publishes step events; the scheduler publishes RUN_STARTED and RUN_FINISHED. */
+export type StartRun = (task: RunTask) => RunInProgress;

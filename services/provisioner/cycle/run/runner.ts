@@ -1,6 +1,7 @@
 // Executes a run's steps in order and turns every result, including an exception, into one outcome.
 
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
+import type { Rejection } from '../../model/binding.js';
 import { annotateIncomplete, incompleteStateOf } from '../../model/incomplete-run.js';
 import { type Dial, type NodeAgent, NodeCallError } from '../../model/node-agent.js';
 import type { Outcome } from '../../model/outcome.js';
@@ -8,82 +9,64 @@ import type { Span, Tracer } from '../../model/trace.js';
 import { RunCancellation } from './cancellation.js';
 import type { Fences } from './fences.js';
 import { Progress } from './progress.js';
-import type { RunInProgress, RunResult, RunTask, StartRun, UpdateOutcome, UpdateVerdict } from './run.js';
+import type { RunInProgress, RunResult, RunTask, StartRun } from './run.js';
 import {
   type RunContext,
   type RunDependencies,
   reportFailedAttempt,
   type StepResult,
+  type VerdictResult,
 } from './run-context.js';
 import { certificatesAfter, credentialExpiry } from './sent-credentials.js';
-import { sequence } from './sequence.js';
+import { provisioningSteps, type Step } from './sequence.js';
 import { Session } from './session.js';
 import { endWithOutcome } from './spans.js';
 import { recheckRight, reject } from './steps/enrol.js';
-import { isVerdict } from './steps/update-verdict.js';
 
-export interface RunnerDependencies extends RunDependencies {
+export interface RunnerDependencies extends RunDependencies, Pick<RunContext, 'update'> {
   readonly dial: Dial;
   readonly fences: Fences;
   readonly newRunId: (identity: Identity) => RunId;
   readonly tracer?: Tracer | undefined;
 }
 
-/** Returns the function with which the fleet starts runs. */
+/** The objects created for each run. */
+type RunParts = Pick<RunContext, 'session' | 'cancellation' | 'progress'>;
+
+/** A result that only an update or a renewal can have. A trace records its kind. */
+interface AnyVerdict {
+  readonly kind: string;
+}
+
+type End<Verdict> = Extract<StepResult, { kind: 'ENDED' | 'START_OVER' }> | VerdictResult<Verdict>;
+
+/** Returns the function with which the scheduler starts provisioning runs. */
 export function createRunner(dependencies: RunnerDependencies): StartRun {
-  return runnerOf<never>(dependencies, ({ kind }) => {
-    throw new Error(`a provisioning run cannot end as ${kind}`);
-  });
+  return (task) => startRun(dependencies, provisioningSteps, task);
 }
 
-/** Returns the verdict if this kind of run can end with one, and otherwise throws. */
-type AcceptVerdict<Verdict> = (verdict: UpdateVerdict) => Verdict;
-
-function runnerOf<Verdict extends UpdateVerdict>(
-  dependencies: RunnerDependencies,
-  accept: AcceptVerdict<Verdict>,
-): StartRun<Outcome | Verdict> {
-  const { clock, settings, fences, tokens, newRunId } = dependencies;
-  return (task) => {
-    const runId = task.update?.runId ?? newRunId(task.node.identity);
-    const session = new Session(runId, fences.next(), tokens(), task.update?.kind);
-    const cancellation = new RunCancellation(clock, settings.runTimeoutMs);
-    const progress = new Progress(clock);
-    return new Run(
-      session,
-      cancellation,
-      progress,
-      perform(dependencies, task, { session, cancellation, progress }, accept),
-    );
-  };
+/** Starts a run of the steps. Their context has every member of `dependencies`. */
+export function startRun<Dependencies extends RunnerDependencies, Verdict extends AnyVerdict>(
+  dependencies: Dependencies,
+  steps: readonly Step<Dependencies & RunContext, Verdict>[],
+  task: RunTask,
+): RunInProgress<Outcome | Verdict> {
+  const { clock, settings, fences, tokens, newRunId, update } = dependencies;
+  const runId = update?.runId ?? newRunId(task.node.identity);
+  const session = new Session(runId, fences.next(), tokens(), update?.kind);
+  const cancellation = new RunCancellation(clock, settings.runTimeoutMs);
+  const progress = new Progress(clock);
+  const parts = { session, cancellation, progress };
+  return new StartedRun(parts, perform(dependencies, steps, task, parts));
 }
 
-/** Like {@link createRunner}, for updates and renewals. Their own events replace those of steps and confirmations. */
-export function createUpdateRunner(dependencies: RunnerDependencies): StartRun<UpdateOutcome> {
-  const ignore = () => {};
-  const forUpdates: RunnerDependencies = {
-    ...dependencies,
-    settings: { ...dependencies.settings, restartSplayMs: 0 },
-    events: { publish: ignore },
-    confirmations: { expect: ignore, runEnded: ignore },
-    // A helper that fails only for configured nodes must not keep new ones from being provisioned.
-    breaker: { allowsCall: () => true, answered: ignore, failed: (_runId, failure) => failure },
-  };
-  return runnerOf(forUpdates, (verdict) => verdict);
-}
-
-class Run<End> implements RunInProgress<End> {
-  readonly finished: Promise<RunResult<End>>;
+class StartedRun<Result> implements RunInProgress<Result> {
+  readonly finished: Promise<RunResult<Result>>;
   readonly progress: Progress;
   readonly #session: Session;
   readonly #cancellation: RunCancellation;
 
-  constructor(
-    session: Session,
-    cancellation: RunCancellation,
-    progress: Progress,
-    finished: Promise<RunResult<End>>,
-  ) {
+  constructor({ session, cancellation, progress }: RunParts, finished: Promise<RunResult<Result>>) {
     this.#session = session;
     this.#cancellation = cancellation;
     this.progress = progress;
@@ -115,14 +98,11 @@ class Run<End> implements RunInProgress<End> {
   }
 }
 
-/** The objects created for each run. */
-type RunParts = Pick<RunContext, 'session' | 'cancellation' | 'progress'>;
-
-async function perform<Verdict extends UpdateVerdict>(
-  dependencies: RunnerDependencies,
+async function perform<Dependencies extends RunnerDependencies, Verdict extends AnyVerdict>(
+  dependencies: Dependencies,
+  steps: readonly Step<Dependencies & RunContext, Verdict>[],
   task: RunTask,
   parts: RunParts,
-  accept: AcceptVerdict<Verdict>,
 ): Promise<RunResult<Outcome | Verdict>> {
   const { clock, confirmations, dial, tracer } = dependencies;
   const { session, cancellation, progress } = parts;
@@ -133,29 +113,28 @@ async function perform<Verdict extends UpdateVerdict>(
   await Promise.resolve();
   if (task.incompleteRun !== undefined) warnOfIncompleteRun(dependencies, task, session, task.incompleteRun);
   let agent: NodeAgent | undefined;
-  let run: RunContext | undefined;
-  let outcome: Outcome | Verdict;
+  let run: (Dependencies & RunContext) | undefined;
+  let end: End<Verdict>;
   let { fetched } = task;
   try {
     agent = dial(task.node);
     run = { task, agent, fetched, ...dependencies, ...parts };
-    const end = await executeSteps(run, span);
-    outcome = isVerdict(end) ? accept(end) : end;
+    end = await executeSteps(steps, run, span);
     fetched = run.fetched;
   } catch (error) {
-    outcome = outcomeOfError(error, dependencies, task, parts);
-    endWithOutcome(run?.span, outcome);
+    end = { kind: 'ENDED', outcome: outcomeOfError(error, dependencies, task, parts) };
+    endWithOutcome(run?.span, end.outcome);
   }
-  endWithOutcome(span, outcome);
+  endWithOutcome(span, end.outcome);
   agent?.close();
   cancellation.close();
-  const incomplete = isVerdict(outcome) ? undefined : incompleteStateOf(outcome, run?.configured);
-  const provisioned = outcome.kind === 'PROVISIONED';
+  const incomplete = end.kind === 'VERDICT' ? undefined : incompleteStateOf(end.outcome, run?.configured);
+  const provisioned = end.outcome.kind === 'PROVISIONED';
   confirmations.runEnded(runId, { provisioned, incomplete, fence: session.fence });
   const durationMs = clock.monotonic() - startedAt;
   const lastStep = progress.step;
   const configurationDigest = run?.configurationDigest;
-  const annotated = isVerdict(outcome) ? outcome : annotateIncomplete(outcome, incomplete);
+  const annotated = end.kind === 'VERDICT' ? end.outcome : annotateIncomplete(end.outcome, incomplete);
   const credentialExpiresAt = run?.configurationDigest === undefined ? undefined : credentialExpiry(run);
   return {
     runId,
@@ -166,7 +145,6 @@ async function perform<Verdict extends UpdateVerdict>(
     credentialExpiresAt,
     certificates: run?.configurationDigest === undefined ? undefined : certificatesAfter(run),
     profile: run?.reply?.profile?.name ? run.reply.profile : undefined,
-    report: run?.report,
     durationMs,
     lastStep,
   };
@@ -208,23 +186,27 @@ function outcomeOfError(
 }
 
 /** Executes the steps, and starts over once if the node's keys changed. */
-async function executeSteps(run: RunContext, runSpan: Span | undefined): Promise<UpdateOutcome> {
-  const first = await executePass(run, runSpan);
-  if (first.kind !== 'START_OVER') return first.outcome;
+async function executeSteps<Run extends RunContext, Verdict extends AnyVerdict>(
+  steps: readonly Step<Run, Verdict>[],
+  run: Run,
+  runSpan: Span | undefined,
+): Promise<End<Verdict>> {
+  const first = await executePass(steps, run, runSpan);
+  if (first.kind !== 'START_OVER') return first;
   // Credentials issued for the old keys are useless.
   run.credentials = undefined;
   run.certificates = undefined;
-  return (await executePass(run, runSpan)).outcome;
+  return await executePass(steps, run, runSpan);
 }
 
-async function executePass(
-  run: RunContext,
+async function executePass<Run extends RunContext, Verdict extends AnyVerdict>(
+  steps: readonly Step<Run, Verdict>[],
+  run: Run,
   runSpan: Span | undefined,
-): Promise<Extract<StepResult, { kind: 'ENDED' | 'VERDICT' | 'START_OVER' }>> {
-  for (const { name, gate, maxAttempts, execute, prepare, delivers } of sequence) {
-    const withdrawn =
-      delivers && gate(run) ? ((await prepare?.(run)) ?? (await recheckRight(run))) : undefined;
-    if (withdrawn !== undefined && isVerdict(withdrawn)) return { kind: 'VERDICT', outcome: withdrawn };
+): Promise<End<Verdict>> {
+  for (const { name, gate, maxAttempts, execute, prepare, delivers } of steps) {
+    const withdrawn = delivers && gate(run) ? await checkDelivery(run, prepare) : undefined;
+    if (withdrawn?.kind === 'VERDICT') return withdrawn;
     // After a freeze, a reply can arrive before the timer that reports the lapsed lease.
     if (run.hasLease?.() === false) run.cancellation.interrupt('NO_LEASE');
     // The step starts synchronously after this check, so it need not repeat it.
@@ -254,4 +236,13 @@ async function executePass(
     if (result.outcome !== undefined) return { kind: 'ENDED', outcome: result.outcome };
   }
   throw new Error('the sequence ended without an outcome');
+}
+
+/** Prepares a delivery, and then checks the node's token or binding again. Returns the reason not to deliver, if any. */
+async function checkDelivery<Run extends RunContext, Verdict>(
+  run: Run,
+  prepare: Step<Run, Verdict>['prepare'],
+): Promise<Rejection | VerdictResult<Verdict> | undefined> {
+  const withdrawn = await prepare?.(run);
+  return withdrawn ?? (await recheckRight(run));
 }

@@ -15,15 +15,15 @@ import {
   tlsIdOf,
   tlsRequestsOf,
 } from '../../model/certificate-request.js';
+import { isUndated, skippedValidityMs } from '../../model/compat/older-agents.js';
 import { installedCertificates } from '../../model/delivery-match.js';
 import type { SentConfiguration } from '../../model/event.js';
 import { describeX509, type IssuedCertificate, inOrder } from '../../model/issued-certificate.js';
-import { isUndated, skippedValidityMs } from '../../model/older-agents.js';
 import type { RunContext } from './run-context.js';
 
 /** Returns false if the run leaves this credential as it is. */
-export function replaces({ selection }: RunContext, id: CredentialId): boolean {
-  return selection?.ids.includes(id) ?? true;
+export function replaces({ update }: RunContext, id: CredentialId): boolean {
+  return update?.selection?.ids.includes(id) ?? true;
 }
 
 /** Returns undefined if the run issues no certificate. */
@@ -48,12 +48,8 @@ export function sentCredentials({ credentials, reply, certificates }: RunContext
 }
 
 /** Returns the certificates that the node has after the run. */
-export function certificatesAfter({
-  reply,
-  certificates,
-  match,
-  selection,
-}: RunContext): IssuedCertificate[] {
+export function certificatesAfter({ reply, certificates, update }: RunContext): IssuedCertificate[] {
+  const { match, selection } = update ?? {};
   const supplied = reply?.certificate ? tryParseCertificate(reply.certificate) : undefined;
   const stayingIds = selection?.staying.map(credentialId) ?? [];
   const installed = match === undefined ? [] : installedCertificates(match);
@@ -72,12 +68,13 @@ export function sentConfiguration(run: RunContext): SentConfiguration {
 
 /** Returns when the first of the node's credentials expires after the run, in Unix milliseconds. */
 export function credentialExpiry(run: RunContext): number | undefined {
-  return earliestExpiry([...sentCredentials(run), ...(run.selection?.staying ?? [])]);
+  return earliestExpiry([...sentCredentials(run), ...(run.update?.selection?.staying ?? [])]);
 }
 
 /** Returns the expiry from which the agent plans its next request, in Unix milliseconds. */
 export function expiryForAgent(run: RunContext): number | undefined {
-  const { match, selection, reply, clock } = run;
+  const { update, reply, clock } = run;
+  const { match, selection } = update ?? {};
   const expiresAt = credentialExpiry(run);
   if (expiresAt === undefined || match === undefined) return expiresAt;
   if (!selection?.staying.some((each) => isUndated(match, each))) return expiresAt;

@@ -2,11 +2,13 @@
 
 import type { CallFailure } from '../../model/node-agent.js';
 import type { Span } from '../../model/trace.js';
-import type { UpdateOutcome } from './run.js';
 
 /** Ends the span of a run, or of the step that ended it. */
-export function endWithOutcome(span: Span | undefined, outcome: UpdateOutcome): void {
-  span?.end({ 'slipway.outcome': outcome.kind }, 'reason' in outcome ? outcome.reason : undefined);
+export function endWithOutcome(
+  span: Span | undefined,
+  outcome: { readonly kind: string; readonly reason?: string },
+): void {
+  span?.end({ 'slipway.outcome': outcome.kind }, outcome.reason);
 }
 
 /** Ends the span of a failed attempt. */

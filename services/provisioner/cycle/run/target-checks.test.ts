@@ -23,7 +23,9 @@ function harness(over: Partial<NodeRecord> = {}) {
   records.upsert(identity, () => ({ state: 'CONFIRMED', source: 'PROBED', address, confirmed, ...over }));
   const record = () => records.get(identity) as NodeRecord;
   const takeOver = (logId: string) => {
+    const stop = new AbortController();
     const checks = new TargetChecks({
+      signal: stop.signal,
       records,
       logId: () => logId,
       dial: node.dial,
@@ -35,7 +37,7 @@ function harness(over: Partial<NodeRecord> = {}) {
       random: () => 0.5,
     });
     checks.resume(record());
-    return checks;
+    return stop;
   };
   return { clock, node, records, record, takeOver };
 }
@@ -105,7 +107,7 @@ it.each([
   const { clock, node, record, takeOver } = harness();
   const { gone, provisioning, identity } = node;
   Object.assign(node, obstacle);
-  takeOver('second').close();
+  takeOver('second').abort();
   takeOver('second');
   await clock.advance(60 * minute);
   expect(isUncheckedTarget(record())).toBe(true);

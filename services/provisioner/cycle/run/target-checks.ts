@@ -4,8 +4,6 @@
 // backup leaves one. The restored record then shows an earlier run without it. Such a record is marked as unchecked
 // until the node answers, and then keeps the event log's ID, so that only another restore repeats the check.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { type Identity, newRunId } from '../../../../shared/model/identity.js';
@@ -13,6 +11,7 @@ import type { Secret } from '../../../../shared/trust/secret.js';
 import { type Dial, NodeCallError, type RunStatus } from '../../model/node-agent.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import { isOwnRunId } from '../../model/run-id.js';
+import type { Runtime } from '../../model/runtime.js';
 import { isUncheckedTarget } from '../../model/service-problems.js';
 import { markedUnchecked, targetChecked, targetCheckFailed } from '../../state/records/changes.js';
 import type { NodeRecords } from '../../state/records/node-records.js';
@@ -21,7 +20,7 @@ import { type NodeTask, NodeTasks, type TaskFailure } from './retry/node-tasks.j
 import { getRunStatus } from './retry/run-status.js';
 import { Session } from './session.js';
 
-export interface TargetChecksOptions {
+export interface TargetChecksOptions extends Pick<Runtime, 'clock' | 'random' | 'signal'> {
   readonly records: Pick<NodeRecords, 'get' | 'update'>;
   readonly logId: () => string;
   readonly dial: Dial;
@@ -29,8 +28,6 @@ export interface TargetChecksOptions {
   readonly fences: Fences;
   readonly identifyTimeoutMs: number;
   readonly rpcTimeoutMs: number;
-  readonly clock: Clock;
-  readonly random: Random;
 }
 
 /** A node that stays off is dialled about as often as discovery probes it by default. */
@@ -44,7 +41,7 @@ export class TargetChecks {
 
   constructor(options: TargetChecksOptions) {
     this.#options = options;
-    this.#tasks = new NodeTasks(options.clock, options.random);
+    this.#tasks = new NodeTasks(options);
   }
 
   /** Marks a record that this process has taken over if it needs a check, and calls the node until it answers. */
@@ -54,10 +51,6 @@ export class TargetChecks {
     if (confirmed.checkedUnder === logId || isOwnRunId(logId, identity, confirmed.runId)) return;
     this.#options.records.update(identity, markedUnchecked);
     this.#tasks.start(identity, this.#taskFor(identity));
-  }
-
-  close(): void {
-    this.#tasks.cancelAll();
   }
 
   /** Every failure is retried, because an operator can remove any cause, such as a missing secret or binding. */

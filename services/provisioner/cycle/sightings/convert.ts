@@ -22,8 +22,8 @@ import { callHomePort } from '../../../../shared/model/route.js';
 import { parseHostPort, parseIp } from '../../../../shared/net/addresses.js';
 import { clip, quote } from '../../../../shared/text.js';
 import { parseFingerprint } from '../../../../shared/trust/node-key.js';
+import { activationCauseOf } from '../../model/compat/older-causes.js';
 import type { NodeEvent, SightedNode, Sighting } from '../../model/node-event.js';
-import { activationCauseOf } from '../../model/older-causes.js';
 
 /** A discovery event failed validation. The message describes the problem. */
 export class InvalidEventError extends Error {
@@ -84,7 +84,7 @@ function activationFailureOf({ node }: WireEvent): Pick<Sighting, 'activationFai
   const cause = failure.rollbackFailed
     ? 'ROLLBACK_FAILED'
     : activationCauseOf(failure.message, failure.cause);
-  // An older member reads the cause from the message, which another implementation of the agent may word differently.
+  // An older command reads the cause from the message, which another implementation of the agent may word differently.
   const needsPrefix = cause === 'ROLLBACK_FAILED' && activationCauseOf(failure.message) !== cause;
   const message = needsPrefix ? rollbackFailedPrefix + failure.message : failure.message;
   const masked = failure.secretsMasked && { secretsMasked: true };

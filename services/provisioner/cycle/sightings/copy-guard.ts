@@ -1,9 +1,14 @@
 // Keeps a restored copy of a site away from discovery and the nodes while its original is alive. Every provisioner sends
 // heartbeats to discovery. A restored one first waits until no provisioner to which it must yield is listed there.
+//
+// Each connection to discovery has a check. With a restored store, it is UNANSWERED until the first reply, CHECKING while
+// a rival is listed or may have yet to reconnect, and then CLEAR. Otherwise it starts as CLEAR. For example, a backup is
+// restored beside a running site. The copy sees the original's heartbeat number rise, and halts. If the original has
+// crashed instead, its entry expires, and the copy begins its work.
 
 import { setMaxListeners } from 'node:events';
 import { status } from '@grpc/grpc-js';
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import { sleep } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
 import { RpcError } from '../../../../shared/grpc/errors.js';
@@ -13,18 +18,16 @@ import {
   heartbeatTtlMs,
   type LiveProvisioner,
 } from '../../../../shared/model/heartbeat.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { areRelated, descendsFrom, type Lineage, mustYield, restoresIn } from '../../model/lineage.js';
 import { NodeCallError } from '../../model/node-agent.js';
+import type { Runtime } from '../../model/runtime.js';
 
-export interface CopyGuardOptions {
+export interface CopyGuardOptions extends Pick<Runtime, 'clock' | 'log'> {
   /** This provisioner's instance ID. */
   readonly instance: string;
   readonly lineage: { readonly current: Lineage };
-  readonly clock: Clock;
   /** Without node keys, independent provisioners may share a discovery service, each for its own components. */
   readonly usesNodeKeys: boolean;
-  readonly log: Pick<Logger, 'error' | 'warn'>;
 }
 
 export type SendHeartbeat = (heartbeat: Heartbeat) => Promise<HeartbeatReply>;

@@ -1,6 +1,6 @@
 // Keeps one watch for each address that the name of a discovery service resolves to, and follows DNS changes.
 
-import { sleep } from '../../../../shared/async/clock.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { formatHostPort, parseHostPort, parseIp } from '../../../../shared/net/addresses.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
@@ -76,17 +76,16 @@ export class ServiceWatches {
     await Promise.all(instances.map(({ ended }) => ended));
   }
 
-  async #follow(lookup: () => Promise<readonly string[]>, port: number): Promise<void> {
+  #follow(lookup: () => Promise<readonly string[]>, port: number): Promise<void> {
     const { signal } = this.#stop;
-    while (!signal.aborted) {
+    const everyMs = () => (this.watches.some(({ status }) => status.connected) ? lookupIntervalMs : 1_000);
+    return repeat({ clock: this.#options.clock, signal }, { everyMs }, async () => {
       const answer = await lookup().catch((error: unknown) => messageOf(error));
       if (signal.aborted) return;
       const ips = typeof answer === 'string' ? [] : answer.flatMap((ip) => parseIp(ip)?.toString() ?? []);
       if (ips.length > 0) this.#update(new Set(ips.map((ip) => formatHostPort(ip, port))));
       else this.#lookupFailed(typeof answer === 'string' ? answer : 'it has no usable address');
-      const isConnected = this.watches.some(({ status }) => status.connected);
-      await sleep(this.#options.clock, isConnected ? lookupIntervalMs : 1_000, signal).catch(() => {});
-    }
+    });
   }
 
   /** A failed lookup keeps the known addresses, so that a DNS outage interrupts no watch. */

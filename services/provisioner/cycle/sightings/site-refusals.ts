@@ -1,7 +1,6 @@
 // Combines the provisioner's own refusals with those of its discovery services, which it fetches on demand.
 
 import type { ChannelCredentials } from '@grpc/grpc-js';
-import type { Clock } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { RefusalServiceClient } from '../../../../shared/gen/slipway/discovery/v1/refusals.js';
 import { callUnary } from '../../../../shared/grpc/client/call.js';
@@ -15,13 +14,13 @@ import {
 import { fromWireRefusals } from '../../../../shared/refusals/refusal-service.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
+import type { Runtime } from '../../model/runtime.js';
 import { instanceChannelOptions } from './instance-channel.js';
 import type { WatchStatus } from './watch.js';
 
-export interface SiteRefusalsOptions {
+export interface SiteRefusalsOptions extends Pick<Runtime, 'clock' | 'signal'> {
   /** Undefined if nodes need no token. */
   readonly tokenRevocations?: TokenRevocations | undefined;
-  readonly clock: Clock;
   readonly metrics: Metrics;
   readonly credentials: ChannelCredentials;
   readonly watches: () => readonly Pick<WatchStatus, 'discovery' | 'address' | 'connected'>[];
@@ -45,6 +44,9 @@ export class SiteRefusals {
       name: 'addresses_refused_total',
       help: 'Connections to nodes that were not attempted because node_networks does not allow the address.',
     });
+    options.signal.addEventListener('abort', () => {
+      for (const address of this.#clients.keys()) this.#disconnect(address);
+    });
   }
 
   addressRefused(identity: string, source: string, message: string): void {
@@ -66,10 +68,6 @@ export class SiteRefusals {
       ),
     );
     return mergeRefusals([this.own.list(query), ...fetched], query.limit);
-  }
-
-  close(): void {
-    for (const address of this.#clients.keys()) this.#disconnect(address);
   }
 
   #disconnect(address: string): void {

@@ -4,8 +4,7 @@
 import { status } from '@grpc/grpc-js';
 import { validate as isUuid } from 'uuid';
 import { backoffMs } from '../../../../shared/async/backoff.js';
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
+import { sleep } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type {
@@ -19,6 +18,7 @@ import { fromDuration } from '../../../../shared/grpc/time.js';
 import { type AcknowledgedCheckIn, maxAcknowledgedCheckIns } from '../../../../shared/model/check-in.js';
 import type { NodeEvent } from '../../model/node-event.js';
 import type { RevocationKind } from '../../model/revocation.js';
+import type { Runtime } from '../../model/runtime.js';
 import { InvalidEventError, toNodeEvent } from './convert.js';
 import type { CopyGuard } from './copy-guard.js';
 import type { DiscoveryClient, PublishedBinding, WatchMessage } from './discovery-client.js';
@@ -54,7 +54,7 @@ export interface BindingFeed {
 /** Opens a connection to the instance at `address`, which belongs to the service configured as `discovery`. */
 export type ConnectDiscovery = (address: string, discovery: string) => DiscoveryConnection;
 
-export interface WatchOptions {
+export interface WatchOptions extends Pick<Runtime, 'clock' | 'random'> {
   /** host:port as configured. */
   readonly discovery: string;
   /** The instance's IP address and port. Defaults to `discovery`. */
@@ -67,8 +67,6 @@ export interface WatchOptions {
   readonly listener: WatchListener;
   readonly bindings?: BindingFeed;
   readonly copyGuard?: Pick<CopyGuard, 'admit' | 'halted' | 'whyHalted'> | undefined;
-  readonly clock: Clock;
-  readonly random: Random;
 }
 
 export interface WatchStatus {

@@ -1,16 +1,15 @@
 // Holds the list of names and their TPMs, and the manufacturers' CAs. Reloads them when a file changes.
 
 import { createHash, X509Certificate } from 'node:crypto';
-import type { Clock } from '../../../../shared/async/clock.js';
 import { ConfigError } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { FilePoller } from '../../../../shared/files/file-poller.js';
 import { decodeText } from '../../../../shared/files/text-file.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { pemCertificates } from '../../../../shared/tls/certificate-chain.js';
 import { parseDataTable } from '../../content/profiles/data-table.js';
 import { ProfileFiles } from '../../content/profiles/files.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { TpmPolicy } from '../../model/tpm.js';
 
 export interface AttestationSettings {
@@ -28,10 +27,7 @@ interface Rows {
 
 type Parse<T> = (name: string, bytes: Buffer) => T | Promise<T>;
 
-interface Options {
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'info' | 'warn'>;
-}
+type Options = Pick<Runtime, 'clock' | 'log'>;
 
 /** A read error can end without a change to the file. */
 const retryIntervalMs = 30_000;

@@ -1,10 +1,7 @@
 // Enrols confirmed nodes that were configured before they had a node key, without provisioning them again.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { type Identity, newRunId, type RunId } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import type { Fences } from '../../cycle/run/fences.js';
 import { NodeTasks, type TaskFailure } from '../../cycle/run/retry/node-tasks.js';
@@ -14,11 +11,12 @@ import type { Deliveries } from '../../model/delivery.js';
 import type { Dial, NodeAgent, NodeDescription } from '../../model/node-agent.js';
 import type { NodeEvent, SightedNode } from '../../model/node-event.js';
 import type { RecordOf } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Bindings } from './bindings.js';
 import { enrolDirectly } from './direct-enrolment.js';
 import type { Enroller } from './enroller.js';
 
-export interface AdoptionOptions {
+export interface AdoptionOptions extends Pick<Runtime, 'clock' | 'log' | 'random' | 'signal'> {
   readonly bindings: Pick<Bindings, 'get' | 'holds'>;
   readonly enroller: Enroller;
   readonly deliveries: Pick<Deliveries, 'list'>;
@@ -29,9 +27,6 @@ export interface AdoptionOptions {
   readonly identifyTimeoutMs: number;
   readonly rpcTimeoutMs: number;
   readonly isPaused: () => boolean;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 const maxConcurrentAttempts = 32;
@@ -43,16 +38,16 @@ export class Adoption {
   readonly #options: AdoptionOptions;
   readonly #slots = new Semaphore(maxConcurrentAttempts);
   readonly #tasks: NodeTasks;
-  #isClosed = false;
 
   constructor(options: AdoptionOptions) {
     this.#options = options;
-    this.#tasks = new NodeTasks(options.clock, options.random);
+    this.#tasks = new NodeTasks(options);
   }
 
   /** Starts an adoption if the event calls for one. Call it after the event has passed the gate and been applied. */
   consider(event: NodeEvent): void {
-    if (event.type !== 'PROVISIONED' || event.node.nodeKey === undefined || this.#isClosed) return;
+    if (event.type !== 'PROVISIONED' || event.node.nodeKey === undefined || this.#options.signal.aborted)
+      return;
     const { bindings, enroller, recordOf } = this.#options;
     const { identity, enrolled } = event.node;
     // An approved node has a binding already, but does not know it.
@@ -76,11 +71,6 @@ export class Adoption {
   /** Ends a name's adoption, which would otherwise bind a forgotten name again. */
   cancel(identity: Identity): void {
     this.#tasks.cancel(identity);
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.#tasks.cancelAll();
   }
 
   async #settle(node: SightedNode, runId: RunId | undefined): Promise<void> {

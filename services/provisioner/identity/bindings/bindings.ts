@@ -2,15 +2,16 @@
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import type { Timer } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Binding, Retirement } from '../../model/binding.js';
 import { partitionCount, partitionOf } from '../../model/partition.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { KeyedEntry, KeyedStore } from '../../state/store/keyed-store.js';
+import { Space } from '../../state/store/space.js';
 
-export interface BindingsOptions {
+export interface BindingsOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly store: KeyedStore;
   /** The limit for all partitions together. */
   readonly maxCount: number;
@@ -20,8 +21,6 @@ export interface BindingsOptions {
   readonly logId: () => string;
   /** Called after a name's binding has changed in memory. */
   readonly onChange: (identity: Identity) => void;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 /** A binding to store. Its time is set when it is written. */
@@ -36,7 +35,6 @@ export interface Updated {
 }
 
 const space = 'bindings';
-const tombstones = 'forgotten';
 const repairRetryMs = 2_000;
 
 /** Unknown properties are kept, because a later release may have written them. */
@@ -65,6 +63,8 @@ const unreadable: Binding = { changedAt: 0, retired: { at: 0, by: 'an invalid en
 
 export class Bindings {
   readonly #options: BindingsOptions;
+  readonly #stored: Space<Binding>;
+  readonly #tombstones: Space<Pick<Binding, 'changedAt'>>;
   readonly #bindings = new Map<Identity, Binding>();
   /** The bindings of partitions that were given up. A restore can revoke the lease before they are written back. */
   readonly #former = new Map<Identity, Binding>();
@@ -77,10 +77,11 @@ export class Bindings {
   readonly #claims = new LRUCache<string, string>({ max: 1_000 });
   #repairTimer: Timer | undefined;
 
-  #isClosed = false;
-
   constructor(options: BindingsOptions) {
     this.#options = options;
+    this.#stored = storedBindings(options.store);
+    this.#tombstones = new Space(options.store, 'forgotten', tombstoneSchema, { changedAt: 0 });
+    options.signal.addEventListener('abort', () => this.#repairTimer?.cancel());
   }
 
   /** Returns undefined if the name is free, or another member of the cluster owns it. */
@@ -127,8 +128,8 @@ export class Bindings {
       // A time in the future comes from a wrong clock, and does not show that the binding followed a retirement.
       const isSuspect = storedAt > clock.now() && binding.retired && !loaded.get(identity)?.retired;
       if (binding.changedAt <= storedAt && !isSuspect) return;
-      const tombstone = await store.get(tombstones, identity);
-      if (tombstone !== undefined && binding.changedAt <= toBinding(tombstone).changedAt) return;
+      const tombstone = await this.#tombstones.at(identity).get();
+      if (tombstone !== undefined && binding.changedAt <= tombstone.changedAt) return;
       loaded.set(identity, { ...binding, changedAt: Math.max(binding.changedAt, storedAt + 1) });
       lost.add(identity);
     };
@@ -197,7 +198,10 @@ export class Bindings {
       );
       for (const identity of new Set([...this.#bindings.keys(), ...(stored.keys() as Iterable<Identity>)])) {
         const entry = stored.get(identity);
-        if (this.#isClosed || this.get(identity)?.changedAt === (entry && toBinding(entry).changedAt))
+        if (
+          this.#options.signal.aborted ||
+          this.get(identity)?.changedAt === (entry && toBinding(entry).changedAt)
+        )
           continue;
         if (!hasLease()) throw new Error('this member has no lease');
         await this.update(identity, (current) => current);
@@ -205,7 +209,7 @@ export class Bindings {
       for (const partition of held)
         if (this.#partitions.has(partition)) this.#syncedLog.set(partition, logId);
     } catch (error) {
-      if (this.#isClosed) return;
+      if (this.#options.signal.aborted) return;
       log.warn(
         { event: 'bindings_repair_failed', why: messageOf(error) },
         'cannot write the bindings back; retrying',
@@ -214,17 +218,12 @@ export class Bindings {
     }
   }
 
-  close(): void {
-    this.#isClosed = true;
-    this.#repairTimer?.cancel();
-  }
-
   async #update(identity: Identity, decide: Decide): Promise<Updated> {
-    const { store, hasLease, clock } = this.#options;
+    const { hasLease, clock } = this.#options;
+    const entry = this.#stored.at(identity);
     // A conflict means that another writer has succeeded, and only a former owner can be one.
     for (let attempt = 0; attempt < 5; attempt++) {
-      const entry = await store.get(space, identity);
-      const stored = entry && toBinding(entry);
+      const { value: stored, version } = (await entry.read()) ?? {};
       const known = this.get(identity);
       // A store that has gone back in time lacks the latest change.
       const before = known !== undefined && known.changedAt > (stored?.changedAt ?? -1) ? known : stored;
@@ -233,11 +232,13 @@ export class Bindings {
       const after = next === before ? before : next && { ...next, changedAt };
       if (after !== stored) {
         if (!hasLease() || !this.holds(identity)) throw new Error(`this member no longer owns ${identity}`);
-        if (after === undefined && before?.retired !== undefined) {
-          const ifVersion = (await store.get(tombstones, identity))?.version ?? null;
-          await store.put(tombstones, identity, { changedAt }, { ifVersion });
-        }
-        if (!(await this.#write(identity, after, entry?.version))) continue;
+        if (after === undefined && before?.retired !== undefined)
+          await this.#tombstones.at(identity).set({ changedAt });
+        const isStored =
+          after === undefined
+            ? version === undefined || (await entry.deleteIf(version))
+            : await entry.write(after, version);
+        if (!isStored) continue;
       }
       if (this.holds(identity) && after?.changedAt !== known?.changedAt) {
         this.#remember(identity, after);
@@ -246,18 +247,6 @@ export class Bindings {
       return { before, after };
     }
     throw new Error(`another member keeps changing the binding of ${identity}`);
-  }
-
-  /** Returns false after a conflict. */
-  async #write(
-    identity: Identity,
-    binding: Binding | undefined,
-    version: string | undefined,
-  ): Promise<boolean> {
-    const { store } = this.#options;
-    if (binding === undefined)
-      return version === undefined || (await store.delete(space, identity, version)) === 'OK';
-    return (await store.put(space, identity, binding, { ifVersion: version ?? null })).status === 'OK';
   }
 
   #remember(identity: Identity, binding: Binding | undefined): void {
@@ -275,11 +264,12 @@ export function asRetired(current: Binding | undefined, retired: Retirement): Ne
   return { nodeKey, boundAt, token, claims, approvedBy, retired };
 }
 
-/**
- * Returns up to `limit` stored bindings after a name, including those of other members.
- *
- * @throws the store's error
- */
+/** Includes the bindings of other members. */
+function storedBindings(store: KeyedStore): Space<Binding> {
+  return new Space(store, space, bindingSchema as z.ZodType<Binding>, unreadable);
+}
+
+/** Returns up to `limit` stored bindings after a name. @throws the store's error */
 export async function listBindings(
   store: KeyedStore,
   after: string,
@@ -288,20 +278,15 @@ export async function listBindings(
   return (await store.list(space, after, limit)).map((entry) => [entry.key as Identity, toBinding(entry)]);
 }
 
-/** Returns a name's stored binding, also if another member owns it. @throws the store's error */
-export async function readBinding(store: KeyedStore, identity: Identity): Promise<Binding | undefined> {
-  const entry = await store.get(space, identity);
-  return entry && toBinding(entry);
+/** Returns a name's stored binding. @throws the store's error */
+export function readBinding(store: KeyedStore, identity: Identity): Promise<Binding | undefined> {
+  return storedBindings(store).at(identity).get();
 }
 
 /** Returns a name that is bound and not retired, if the store has one. @throws the store's error */
-export async function findBoundName(store: KeyedStore): Promise<Identity | undefined> {
-  for (let after: string | undefined = ''; after !== undefined; ) {
-    const page = await listBindings(store, after, 1_000);
-    const bound = page.find(([, { retired }]) => retired === undefined);
-    if (bound !== undefined) return bound[0];
-    after = page.at(-1)?.[0];
-  }
+export async function findBoundName(store: KeyedStore): Promise<string | undefined> {
+  for await (const { key, value } of storedBindings(store).entries())
+    if (value?.retired === undefined) return key;
   return undefined;
 }
 

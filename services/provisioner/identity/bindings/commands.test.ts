@@ -15,7 +15,7 @@ async function open(options: Parameters<typeof openNodeKeys>[0] = {}) {
     ...keys,
     events: { publish: () => {} },
     records: { get: () => undefined },
-    fleet: { hostReader: { get: () => undefined }, requests: { release: () => undefined } },
+    scheduler: { hostReader: { get: () => undefined }, requests: { release: () => undefined } },
   } as unknown as BindingCommandsOptions);
   const approve = (nodeKey?: typeof node.nodeKey) =>
     commands.approve({ identity, nodeKey, unverified: nodeKey === undefined }, 'eve');

@@ -1,17 +1,16 @@
 // Executes an operator's commands for names: approve, retire, forget, allow a rebind, and open enrolment.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
 import type { KeyFingerprint } from '../../../../shared/trust/node-key.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import type { Confirmations } from '../../cycle/confirmations.js';
-import type { Fleet } from '../../cycle/queue/scheduler.js';
+import type { Scheduler } from '../../cycle/queue/scheduler.js';
 import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
 import type { Binding, NodeKeysMode, Unconfigured } from '../../model/binding.js';
 import { ControlError, refuseIfRetired } from '../../model/control-error.js';
 import type { Deliveries } from '../../model/delivery.js';
-import type { EventSink } from '../../model/event.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { NodeRecords } from '../../state/records/node-records.js';
 import type { Adoption } from './adoption.js';
 import { bindingChanged } from './binding-event.js';
@@ -22,7 +21,7 @@ import { revocationEffect, unconfiguredOf, withOverride } from './first-configur
 import type { KeyRefusals, PendingMachine } from './key-refusals.js';
 import type { BindingPublisher } from './publisher.js';
 
-export interface BindingCommandsOptions {
+export interface BindingCommandsOptions extends Pick<Runtime, 'clock' | 'events'> {
   /** Undefined if nodes need no token. */
   readonly tokenRevocations?: TokenRevocations | undefined;
   readonly mode: NodeKeysMode;
@@ -32,12 +31,10 @@ export interface BindingCommandsOptions {
   readonly refusals: Pick<SiteRefusals, 'list'>;
   readonly publisher: BindingPublisher;
   readonly adoption: Adoption;
-  readonly fleet: Pick<Fleet, 'hostReader' | 'requests'>;
+  readonly scheduler: Pick<Scheduler, 'hostReader' | 'requests'>;
   readonly confirmations: Pick<Confirmations, 'forget'>;
   readonly records: Pick<NodeRecords, 'get' | 'flushBriefly'>;
   readonly deliveries: Pick<Deliveries, 'amend'> & { forget(identity: Identity): Promise<void> };
-  readonly events: EventSink;
-  readonly clock: Clock;
 }
 
 export interface Approval {
@@ -62,7 +59,7 @@ export class BindingCommands {
   }
 
   async approve(approval: Approval, by: string): Promise<Approved> {
-    const { bindings, keyRefusals, publisher, fleet, records, tokenRevocations, events, clock } =
+    const { bindings, keyRefusals, publisher, scheduler, records, tokenRevocations, events, clock } =
       this.#options;
     const { identity } = approval;
     this.#requireNodeKeys();
@@ -112,9 +109,9 @@ export class BindingCommands {
       });
     });
     const { before, after } = updated;
-    const host = fleet.hostReader.get(identity);
+    const host = scheduler.hostReader.get(identity);
     if (host?.node.nodeKey !== after?.nodeKey || host?.state === 'BACKING_OFF')
-      fleet.requests.release(identity, by);
+      scheduler.requests.release(identity, by);
     if (before !== after) events.publish(bindingChanged(identity, 'APPROVED', updated, by));
     publisher.changed(identity, true);
     const isListed = machines.some((each) => each.refusal.nodeKey === after?.nodeKey);
@@ -227,8 +224,8 @@ export class BindingCommands {
 
   /** Stops all work on the node. Resolves when its run, if it has one, has ended. */
   async #evict(identity: Identity, by: string): Promise<void> {
-    const { fleet, confirmations } = this.#options;
-    await fleet.requests.release(identity, by)?.run?.outcome;
+    const { scheduler, confirmations } = this.#options;
+    await scheduler.requests.release(identity, by)?.run?.outcome;
     confirmations.forget((each) => each === identity);
   }
 

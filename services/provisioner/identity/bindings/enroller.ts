@@ -1,6 +1,5 @@
 // Decides whether a machine with a node key gets its name, and stores the binding.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import {
   emptyHelperClaimsJson,
@@ -24,10 +23,10 @@ import {
   needsProof,
   type Rejection,
 } from '../../model/binding.js';
-import type { EventSink } from '../../model/event.js';
 import type { CallLimits } from '../../model/node-agent.js';
 import type { RecordOf } from '../../model/node-record.js';
 import type { EnrolResult, ProofDue, Prover, RunBindings } from '../../model/run-bindings.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { bindingChanged } from './binding-event.js';
 import type { Bindings, NewBinding } from './bindings.js';
@@ -46,7 +45,7 @@ import { deferral, ProofDueError, RejectedError, toRejection, waitsForOperator }
 import type { Reservations } from './reservations.js';
 import { hasUse, spendUse } from './token-uses.js';
 
-export interface EnrollerOptions extends ProofPolicy {
+export interface EnrollerOptions extends ProofPolicy, Pick<Runtime, 'clock' | 'events'> {
   /** Undefined if nodes need no token. */
   readonly tokenRevocations?: TokenRevocations | undefined;
   readonly bindings: Bindings;
@@ -60,8 +59,6 @@ export interface EnrollerOptions extends ProofPolicy {
   readonly refusals: KeyRefusals;
   /** Called when a valid token claims a free name, whether or not its machine then enrols. */
   readonly onClaim?: (identity: Identity, ephemeralMs: number | undefined) => void;
-  readonly events: EventSink;
-  readonly clock: Clock;
 }
 
 export class Enroller implements RunBindings {

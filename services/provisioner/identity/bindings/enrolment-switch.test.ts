@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { settle } from '../../../../test/support/fakes/fake-clock.js';
 import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
 import { sighted } from '../../../../test/support/node-events.js';
 import type { NodeEvent } from '../../model/node-event.js';
@@ -28,7 +29,8 @@ test('a new process finds enrolment closed, and sees another member open it', as
   await first.enrolmentSwitch.allows();
   const { enrolmentSwitch, eventLog, clock } = await openNodeKeys({ store: first.store });
   for (const log of [eventLog, first.eventLog]) log.logId = 'second';
-  await enrolmentSwitch.watch();
+  enrolmentSwitch.watch();
+  await settle();
   expect(enrolmentSwitch.isClosed).toBe(true);
   await first.enrolmentSwitch.open();
   await clock.advance(5_000);
@@ -62,7 +64,8 @@ test.each<[string, NodeEvent]>([
   ['finds its name claimed', { ...conflict, isNewcomerEnrolled: true }],
 ])('an empty store counts as lost once an enrolled node %s, and stays closed', async (_, event) => {
   const { enroller, enrolmentSwitch, token } = await openNodeKeys({ closesEmptyStore: true });
-  await enrolmentSwitch.watch();
+  enrolmentSwitch.watch();
+  await settle();
   enrolmentSwitch.sighted(conflict);
   expect(enrolmentSwitch.closure).toBe('NEW');
   enrolmentSwitch.sighted(event);
@@ -79,7 +82,8 @@ test.each([
   ['ENROLMENT_CLOSED', 'NEW'],
 ] as const)('after a refusal with %s, an empty store counts as %s', async (reason, closure) => {
   const { enrolmentSwitch, refusals, clock } = await openNodeKeys({ closesEmptyStore: true });
-  await enrolmentSwitch.watch();
+  enrolmentSwitch.watch();
+  await settle();
   refusals.own.record({ reason, identity: 'n1', source: '192.0.2.1', message: '' });
   await clock.advance(5_000);
   expect(enrolmentSwitch.closure).toBe(closure);

@@ -3,31 +3,28 @@
 // store looks like a new one, so a site can also require that an empty store is opened once.
 
 import { z } from 'zod';
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import { emptyStoreAdvice, isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
 import { type EnrolmentClosure, isEmptyStore } from '../../model/binding.js';
 import type { NodeEvent } from '../../model/node-event.js';
 import { isRestoredSince, noLogId } from '../../model/restored.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { type Entry, siteEntry } from '../../state/store/space.js';
 import { maxPendingMachines } from './key-refusals.js';
 
-export interface EnrolmentSwitchOptions {
+export interface EnrolmentSwitchOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly store: KeyedStore;
   readonly logId: () => string;
   /** If false, the first enrolment opens an empty store. */
   readonly closesEmptyStore?: boolean | undefined;
   readonly refusals: Pick<SiteRefusals, 'list'>;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 /** An invalid entry closes enrolment. */
 export const enrolmentSchema = z.object({ logId: z.string() }).catch({ logId: noLogId });
 
-const space = 'site';
-const key = 'enrolment';
 /** Another member may open enrolment. */
 const refreshMs = 5_000;
 
@@ -40,16 +37,16 @@ const warnings: Readonly<Record<EnrolmentClosure, string>> = {
 
 export class EnrolmentSwitch {
   readonly #options: EnrolmentSwitchOptions;
+  readonly #entry: Entry<z.infer<typeof enrolmentSchema>>;
   /** The log that the store last named. Undefined until the first enrolment. */
   #openFor: string | undefined;
   #isEmpty = false;
   #hasSeenEnrolledNode = false;
   #warnedOf: EnrolmentClosure | undefined;
-  #timer: Timer | undefined;
-  #isStopped = false;
 
   constructor(options: EnrolmentSwitchOptions) {
     this.#options = options;
+    this.#entry = siteEntry(options.store, 'enrolment', enrolmentSchema);
   }
 
   /** Why enrolment is closed, as of the last read of the store. Undefined if it is open. */
@@ -69,24 +66,20 @@ export class EnrolmentSwitch {
     if (event.node.enrolled || isNewcomerEnrolled) this.#hasSeenEnrolledNode = true;
   }
 
-  /** Keeps {@link closure} current until {@link stop}. */
-  async watch(): Promise<void> {
-    // The enrolments and the database's metrics report a failing store.
-    await this.#read().catch(() => {});
-    if (this.closure === 'NEW') await this.#checkRefusals();
-    if (!this.#isStopped) this.#timer = this.#options.clock.setTimer(refreshMs, () => void this.watch());
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#timer?.cancel();
+  /** Keeps {@link closure} current. */
+  watch(): void {
+    void repeat(this.#options, { everyMs: refreshMs }, async () => {
+      // The enrolments and the database's metrics report a failing store.
+      await this.#read().catch(() => {});
+      if (this.closure === 'NEW') await this.#checkRefusals();
+    });
   }
 
   /** Returns true if a new node may enrol. @throws the store's error */
   async allows(): Promise<boolean> {
     // A process that has seen the entry writes it back, so that a restore of an empty store is noticed.
-    while ((await this.#read()) === undefined && !this.#options.closesEmptyStore)
-      await this.#write(this.#openFor ?? this.#options.logId(), null);
+    while (!(await this.#read()) && !this.#options.closesEmptyStore)
+      await this.#entry.create({ logId: this.#openFor ?? this.#options.logId() });
     return !this.isClosed;
   }
 
@@ -99,11 +92,11 @@ export class EnrolmentSwitch {
 
   /** Returns false if enrolment was already open. @throws the store's error */
   async open(): Promise<boolean> {
-    let version = await this.#read();
+    await this.#read();
     const wasClosed = this.isClosed;
     while (this.isClosed) {
-      await this.#write(this.#options.logId(), version ?? null);
-      version = await this.#read();
+      await this.#entry.update((current) => ({ ...current, logId: this.#options.logId() }));
+      await this.#read();
     }
     return wasClosed;
   }
@@ -115,20 +108,16 @@ export class EnrolmentSwitch {
     if (refusals.some(isOfEnrolledNode)) this.#hasSeenEnrolledNode = true;
   }
 
-  /** Returns the entry's version. */
-  async #read(): Promise<string | undefined> {
-    const { store, log } = this.#options;
-    const entry = await store.get(space, key);
-    if (entry !== undefined) this.#openFor = enrolmentSchema.parse(entry.value).logId;
+  /** Returns false if the store has no entry. */
+  async #read(): Promise<boolean> {
+    const { log } = this.#options;
+    const entry = await this.#entry.get();
+    if (entry !== undefined) this.#openFor = entry.logId;
     this.#isEmpty = entry === undefined;
     const { closure } = this;
     if (closure !== undefined && closure !== this.#warnedOf)
       log.warn({ event: 'enrolment_closed' }, warnings[closure]);
     this.#warnedOf = closure;
-    return entry?.version;
-  }
-
-  #write(logId: string, ifVersion: string | null): Promise<unknown> {
-    return this.#options.store.put(space, key, { logId }, { ifVersion });
+    return entry !== undefined;
   }
 }

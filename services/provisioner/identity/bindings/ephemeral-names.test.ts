@@ -16,6 +16,7 @@ async function open(record: NodeRecord, options: Parameters<typeof openNodeKeys>
   const keys = await openNodeKeys(options);
   const forgotten: unknown[] = [];
   const names = new EphemeralNames({
+    signal: new AbortController().signal,
     ...keys,
     records: { all: () => [record], get: () => record, update: () => {}, flushBriefly: async () => {} },
     deliveries: { forget: async () => {} },

@@ -1,28 +1,27 @@
 // Measures the silence of ephemeral nodes, and forgets their names. Only time in which a report would have arrived
 // counts, by the monotonic clock.
 
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { tryParseJson } from '../../../../shared/json.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
 import type { WatchStatus } from '../../cycle/sightings/watch.js';
 import type { Binding } from '../../model/binding.js';
-import type { EventSink } from '../../model/event.js';
 import type { HostEvent, NodeEvent, SightedNode } from '../../model/node-event.js';
 import { isOpen, type NodeRecord } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { NodeRecords } from '../../state/records/node-records.js';
 import { bindingChanged } from './binding-event.js';
 import type { Bindings } from './bindings.js';
 import { ReachableTime } from './reachable-time.js';
 
-export interface EphemeralNamesOptions {
+export interface EphemeralNamesOptions extends Pick<Runtime, 'clock' | 'log' | 'events' | 'signal'> {
   readonly bindings: Pick<Bindings, 'all' | 'get' | 'update'>;
   readonly records: Pick<NodeRecords, 'all' | 'get' | 'update' | 'flushBriefly'>;
   readonly deliveries: { forget(identity: Identity): Promise<void> };
-  /** Returns true while the fleet has the node, whose sightings discovery can withhold. */
+  /** Returns true while the scheduler has the node, whose sightings discovery can withhold. */
   readonly hasHost: (identity: Identity) => boolean;
   readonly watches: () => readonly Pick<WatchStatus, 'connected' | 'since' | 'epoch'>[];
   /** Returns false while this process could not enrol a node that returns. */
@@ -30,9 +29,6 @@ export interface EphemeralNamesOptions {
   readonly listRefusals: SiteRefusals['list'];
   readonly sightingIntervalMs: () => number;
   readonly logId: () => string;
-  readonly events: EventSink;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 interface Silence {
@@ -70,7 +66,6 @@ export class EphemeralNames {
   readonly #options: EphemeralNamesOptions;
   readonly #reachable: ReachableTime;
   readonly #warning: ThrottledWarning;
-  readonly #stop = new AbortController();
   #silences = new Map<Identity, Silence>();
   /** The values at the last tick. */
   #last: { readonly connections: string | undefined; readonly reachableMs: number } = {
@@ -89,11 +84,7 @@ export class EphemeralNames {
   }
 
   start(): void {
-    void this.#run();
-  }
-
-  close(): void {
-    this.#stop.abort();
+    void repeat(this.#options, { everyMs: tickMs, waitsFirst: true }, () => this.#tick());
   }
 
   /** Takes every event from discovery, also of other members' nodes, as evidence that the site can be reached. */
@@ -124,20 +115,13 @@ export class EphemeralNames {
     return Math.max(checkIn ? checkInIntervalMs : this.#options.sightingIntervalMs(), intervals.minMs);
   }
 
-  async #run(): Promise<void> {
-    const { signal } = this.#stop;
-    while (
-      await sleep(this.#options.clock, tickMs, signal).then(
-        () => true,
-        () => false,
-      )
-    ) {
-      if (this.#expectsReports()) await this.#observeRefusals();
-      else this.#reachable.reported(0);
-      const due = this.#count();
-      while (due.length > 0 && !signal.aborted)
-        await Promise.all(due.splice(0, batchSize).map((identity) => this.#forget(identity)));
-    }
+  async #tick(): Promise<void> {
+    const { signal } = this.#options;
+    if (this.#expectsReports()) await this.#observeRefusals();
+    else this.#reachable.reported(0);
+    const due = this.#count();
+    while (due.length > 0 && !signal.aborted)
+      await Promise.all(due.splice(0, batchSize).map((identity) => this.#forget(identity)));
   }
 
   /** Returns false if it is plausible that no node reports, as in a site that has scaled to zero. */

@@ -52,13 +52,13 @@ describe.each(['the store', 'the file', 'the file by its ID'])('a token that is 
       return { ...keys, stored };
     };
     const keys = await start();
-    const fleet = { hostReader: { get: () => undefined }, requests: { release: () => undefined } };
+    const scheduler = { hostReader: { get: () => undefined }, requests: { release: () => undefined } };
     const commands = new BindingCommands({
       ...keys,
       deliveries: memoryDeliveries().deliveries,
       events,
       records,
-      fleet,
+      scheduler,
     } as unknown as BindingCommandsOptions);
     /** The stored revocation comes from another member. */
     const revoke = async (token: Secret, { isPolled = true } = {}) => {
@@ -77,7 +77,12 @@ describe.each(['the store', 'the file', 'the file by its ID'])('a token that is 
       const runId = newRunId();
       records.set(identity, nodeRecord('n1', { confirmed: { runId, at: clock.now() } }));
       const deliveries = { list: async () => (delivery ? [{ runId, ...delivery }] : []) };
-      const adoption = new Adoption({ ...keys, deliveries, recordOf: () => records.get(identity) } as never);
+      const adoption = new Adoption({
+        ...keys,
+        signal: new AbortController().signal,
+        deliveries,
+        recordOf: () => records.get(identity),
+      } as never);
       adoption.consider({ type: 'PROVISIONED', runId, node: { ...node, enrolled: true } } as never);
       await setImmediate();
     };

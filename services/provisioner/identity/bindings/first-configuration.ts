@@ -24,7 +24,7 @@ export function unconfiguredOf(
   binding: NewBinding,
   record: NodeRecord | undefined,
 ): Unconfigured | undefined {
-  // A crash, or a member of 0.5.0, can leave the property set after a delivery.
+  // A crash, or release 0.5.0, can leave the property set after a delivery.
   if (hasConfirmedDelivery(binding, record)) return undefined;
   if (binding.unconfigured !== undefined) return binding.unconfigured;
   // Releases up to 0.5.0 wrote only these properties.

@@ -1,26 +1,23 @@
 // Drops the discovery events of machines that may not use their name, before anything else sees them.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import { accessOf, keyMismatch, type NamePolicy } from '../../model/binding.js';
 import type { Conflict, HostEvent, NodeEvent, SightedNode } from '../../model/node-event.js';
 import { returnRequester } from '../../model/node-past.js';
 import { findRun, type RecordOf } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Bindings } from './bindings.js';
 import type { KeyRefusals } from './key-refusals.js';
 import type { Reservations } from './reservations.js';
 
-export interface GateOptions extends NamePolicy {
+export interface GateOptions extends NamePolicy, Pick<Runtime, 'clock' | 'log'> {
   readonly reservations: Pick<Reservations, 'reserve'>;
   readonly bindings: Pick<Bindings, 'get'>;
   readonly recordOf: RecordOf;
   readonly refusals: Pick<KeyRefusals, 'record'>;
   readonly metrics: Metrics;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 export class Gate {

@@ -1,16 +1,15 @@
-// Builds the parts that bind names to node keys, apart from those that need the fleet.
+// Builds the parts that bind names to node keys, apart from those that need the scheduler.
 
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { StartError } from '../../../../shared/process/start-error.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import type { TokenTrust } from '../../cycle/run/token-check.js';
 import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
 import { isEmptyStore, type NodeKeysMode } from '../../model/binding.js';
-import type { EventSink } from '../../model/event.js';
 import type { RecordOf } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { RecordedEventSource } from '../../state/records/node-records.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { Bindings, findBoundName } from './bindings.js';
@@ -22,7 +21,7 @@ import { BindingPublisher } from './publisher.js';
 import { Reservations } from './reservations.js';
 import { pruneUses } from './token-uses.js';
 
-export interface NodeKeysOptions {
+export interface NodeKeysOptions extends Pick<Runtime, 'clock' | 'log' | 'events' | 'signal'> {
   /** Undefined if nodes need no token. */
   readonly tokenRevocations?: TokenRevocations | undefined;
   readonly mode: NodeKeysMode;
@@ -38,10 +37,7 @@ export interface NodeKeysOptions {
   readonly recordOf: RecordOf;
   readonly onClaim?: NonNullable<EnrollerOptions['onClaim']>;
   readonly refusals: SiteRefusals;
-  readonly events: EventSink;
   readonly metrics: Metrics;
-  readonly clock: Clock;
-  readonly log: Logger;
 }
 
 interface NodeKeysStatus {
@@ -65,7 +61,6 @@ export class NodeKeys {
   readonly enroller: Enroller;
   readonly gate: Gate;
   readonly #options: NodeKeysOptions;
-  readonly #stop = new AbortController();
 
   constructor(options: NodeKeysOptions) {
     const { mode, membership, eventLog, refusals, metrics } = options;
@@ -119,6 +114,7 @@ export class NodeKeys {
       help: '1 if no new node can enrol until an operator opens enrolment, otherwise 0.',
       read: () => Number(enrolmentSwitch.isClosed),
     });
+    options.signal.addEventListener('abort', () => reservations.close());
   }
 
   /** Returns undefined if node_keys is off. */
@@ -135,29 +131,18 @@ export class NodeKeys {
 
   start(): void {
     if (this.mode === 'off') return;
-    void this.enrolmentSwitch.watch();
-    // The only rejection is the abort.
-    this.#pruneUses().catch(() => {});
-  }
-
-  close(): void {
-    this.#stop.abort();
-    this.enrolmentSwitch.stop();
-    this.reservations.close();
-    this.bindings.close();
+    this.enrolmentSwitch.watch();
+    void repeat(this.#options, { everyMs: pruneIntervalMs, waitsFirst: true }, () => this.#pruneUses());
   }
 
   async #pruneUses(): Promise<void> {
     const { store, clock, log } = this.#options;
-    for (;;) {
-      await sleep(clock, pruneIntervalMs, this.#stop.signal);
-      await pruneUses(store, clock.now()).catch((error: unknown) =>
-        log.warn(
-          { event: 'token_uses_not_pruned', why: messageOf(error) },
-          'cannot delete the uses of expired tokens; retrying in an hour',
-        ),
-      );
-    }
+    await pruneUses(store, clock.now()).catch((error: unknown) =>
+      log.warn(
+        { event: 'token_uses_not_pruned', why: messageOf(error) },
+        'cannot delete the uses of expired tokens; retrying in an hour',
+      ),
+    );
   }
 }
 

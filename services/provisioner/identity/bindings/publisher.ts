@@ -2,25 +2,23 @@
 // periodically, because discovery's copy expires.
 
 import { status } from '@grpc/grpc-js';
-import { type Clock, sleep, type Timer } from '../../../../shared/async/clock.js';
+import { sleep, type Timer } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { RpcError } from '../../../../shared/grpc/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { PublishedBinding } from '../../cycle/sightings/discovery-client.js';
 import type { BindingFeed } from '../../cycle/sightings/watch.js';
 import { rebindableForMs } from '../../model/binding.js';
+import type { Runtime } from '../../model/runtime.js';
 import { attestationTimeoutMs } from '../../model/tpm.js';
 import type { Bindings } from './bindings.js';
 import type { Reservations } from './reservations.js';
 
-export interface PublisherOptions {
+export interface PublisherOptions extends Pick<Runtime, 'clock' | 'log'> {
   /** If true, a discovery service that cannot take bindings is not watched. */
   readonly isRequired: boolean;
   readonly bindings: Pick<Bindings, 'get' | 'holds' | 'all'>;
   readonly reservations: Pick<Reservations, 'get'>;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 interface Link {

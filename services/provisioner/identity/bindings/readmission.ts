@@ -23,6 +23,7 @@ export interface ReadmissionOptions
   readonly keyRefusals: Pick<KeyRefusals, 'record'>;
   /** Returns false while the site would not enrol the node. Its next check-in then tries again. */
   readonly isEnrolling: () => boolean;
+  readonly signal: AbortSignal;
 }
 
 const maxConcurrentAttempts = 32;
@@ -37,7 +38,7 @@ export class Readmission {
 
   constructor(options: ReadmissionOptions) {
     this.#options = options;
-    this.#tasks = new NodeTasks(options.clock, options.random);
+    this.#tasks = new NodeTasks(options);
   }
 
   /** Starts a reprovisioning and returns true if the event is from such a node. The event must then not reach the gate. */
@@ -60,10 +61,6 @@ export class Readmission {
         }),
     });
     return true;
-  }
-
-  close(): void {
-    this.#tasks.cancelAll();
   }
 
   #isForgotten({ identity, nodeKey }: SightedNode): boolean {

@@ -1,11 +1,11 @@
 // Counts the uses of limited tokens. A use belongs to one name and key until the token has expired, so that
 // a retry is free whatever has happened to the binding.
 
-import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
 import type { ProvisioningClaims } from '../../../../shared/trust/provisioning-token.js';
 import type { Applicant } from '../../model/binding.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { type Entry, Space, siteEntry } from '../../state/store/space.js';
 
 type Token = Pick<ProvisioningClaims, 'fingerprint' | 'maxUses' | 'expiresAt' | 'notBefore'>;
 
@@ -15,11 +15,9 @@ export const tokenTimesSchema = z.object({ expiresAt: z.number(), notBefore: z.n
 type Times = z.infer<typeof tokenTimesSchema>;
 
 const space = 'uses';
-/** The entry with the latest times of any token whose uses were deleted. */
-const pruned = ['site', 'pruned-tokens'] as const;
-/** Members of older releases ignore that entry, and their clocks may be behind. */
+const noTimes: Times = { expiresAt: 0, notBefore: 0 };
+/** The margin covers members whose clocks differ. */
 export const keptAfterExpiryMs = 86_400_000;
-const pageSize = 1_000;
 const concurrentDeletions = 16;
 
 /** Spends a use unless the node has one. Returns false if none is left. @throws the store's error */
@@ -52,17 +50,10 @@ export function spentUses(store: Pick<KeyedStore, 'used'>, fingerprint: string):
  * @throws the store's error
  */
 export async function pruneUses(store: KeyedStore, now: number): Promise<void> {
-  for (let after: string | undefined = ''; after !== undefined; ) {
-    const page = await store.list(space, after, pageSize);
-    const expired = page.flatMap((entry) => {
-      const times = tokenTimesSchema.safeParse(entry.value).data;
-      return times && times.expiresAt * 1000 + keptAfterExpiryMs <= now ? [{ ...entry, times }] : [];
-    });
-    if (expired.length > 0)
-      await markPruned(
-        store,
-        expired.map(({ times }) => times),
-      );
+  for await (const page of new Space(store, space, tokenTimesSchema).pages()) {
+    const expired = page.filter(({ value }) => value && value.expiresAt * 1000 + keptAfterExpiryMs <= now);
+    const times = expired.flatMap(({ value }) => value ?? []);
+    if (times.length > 0) await markPruned(store, times);
     while (expired.length > 0)
       await Promise.all(
         expired
@@ -71,25 +62,25 @@ export async function pruneUses(store: KeyedStore, now: number): Promise<void> {
             store.delete(space, key, version, counterOf({ fingerprint: key.split(' ')[0] ?? '' })),
           ),
       );
-    after = page.at(-1)?.key;
-    await setImmediate();
   }
 }
 
+/** Holds the latest times of any token whose uses were deleted. */
+function prunedTimes(store: KeyedStore, ifInvalid?: Times): Entry<Times> {
+  return siteEntry(store, 'pruned-tokens', tokenTimesSchema, ifInvalid);
+}
+
 async function markPruned(store: KeyedStore, tokens: readonly Times[]): Promise<void> {
-  for (;;) {
-    const entry = await store.get(...pruned);
-    const before = entry ? tokenTimesSchema.parse(entry.value) : { expiresAt: 0, notBefore: 0 };
+  await prunedTimes(store).update((before = noTimes) => {
     const latest = (name: keyof Times) => Math.max(before[name], ...tokens.map((each) => each[name]));
-    const next = { expiresAt: latest('expiresAt'), notBefore: latest('notBefore') };
-    if (next.expiresAt === before.expiresAt && next.notBefore === before.notBefore) return;
-    if ((await store.put(...pruned, next, { ifVersion: entry?.version ?? null })).status === 'OK') return;
-  }
+    const next = { ...before, expiresAt: latest('expiresAt'), notBefore: latest('notBefore') };
+    return next.expiresAt === before.expiresAt && next.notBefore === before.notBefore ? undefined : next;
+  });
 }
 
 /** The start time exempts new tokens, after a clock that was far ahead has pruned a long-lived one. */
 async function mayBePruned(store: KeyedStore, { expiresAt, notBefore = 0 }: Token): Promise<boolean> {
-  const latest = tokenTimesSchema.safeParse((await store.get(...pruned))?.value).data;
+  const latest = await prunedTimes(store, noTimes).get();
   if (latest === undefined || expiresAt === undefined) return false;
   return expiresAt <= latest.expiresAt && notBefore <= latest.notBefore;
 }

@@ -27,7 +27,7 @@ async function open(hash: string | undefined, required = false) {
     ...keys,
     events: { publish: () => {} },
     records: { get: () => undefined },
-    fleet: { hostReader: { get: () => undefined }, requests: { release: () => undefined } },
+    scheduler: { hostReader: { get: () => undefined }, requests: { release: () => undefined } },
   } as unknown as BindingCommandsOptions);
   const approve = ({ nodeKey }: typeof node) =>
     commands.approve({ identity, nodeKey, unverified: false }, 'eve');

@@ -1,14 +1,14 @@
 // Issues limited tokens and keeps a bounded list of them. The store holds their terms, but never a token.
 
 import { z } from 'zod';
-import type { Clock } from '../../../../shared/async/clock.js';
 import type { LimitedTokenTerms } from '../../../../shared/trust/mint-provisioning-token.js';
 import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import type { EventSink } from '../../model/event.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Revocation, Revocations } from '../../operator/revocations.js';
-import type { KeyedEntry, KeyedStore } from '../../state/store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { type Listed, Space } from '../../state/store/space.js';
 import { keptAfterExpiryMs, spentUses } from '../bindings/token-uses.js';
 
 /** The stored value. `at` and `expiresAt` are in Unix milliseconds. */
@@ -45,15 +45,13 @@ export interface TokenQuery {
   readonly limit: number;
 }
 
-export interface IssuedTokensOptions {
+export interface IssuedTokensOptions extends Pick<Runtime, 'clock' | 'events'> {
   /** Undefined if nodes need no token. */
   readonly tokenRevocations?: TokenRevocations | undefined;
   readonly store: KeyedStore;
   /** Returns a token in compact form. `now` is in whole Unix seconds. */
   readonly sign: (terms: LimitedTokenTerms, now: number) => Promise<string>;
   readonly revocations: Pick<Revocations, 'all'>;
-  readonly events: EventSink;
-  readonly clock: Clock;
 }
 
 /** Concurrent calls and a restore can exceed it. */
@@ -71,18 +69,19 @@ export class TokensLimitError extends Error {
 }
 
 const space = 'issued-tokens';
-const pageSize = 1_000;
 const pruneIntervalMs = 3_600_000;
 
 export class IssuedTokens {
   /** The latest result of {@link count}. */
   lastCount = 0;
   readonly #options: IssuedTokensOptions;
+  readonly #tokens: Space<IssuedToken>;
   /** Monotonic milliseconds. */
   #pruneAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: IssuedTokensOptions) {
     this.#options = options;
+    this.#tokens = new Space(options.store, space, issuedTokenSchema);
   }
 
   /**
@@ -91,7 +90,7 @@ export class IssuedTokens {
    * @throws TokensLimitError; the error of `sign` or of the store
    */
   async issue(terms: LimitedTokenTerms, by: string): Promise<{ token: Secret; listed: ListedToken }> {
-    const { store, sign, events, clock } = this.#options;
+    const { sign, events, clock } = this.#options;
     const at = clock.now();
     const token = await sign(terms, Math.floor(at / 1000));
     const { fingerprint, id, expiresAt } = readProvisioningToken(token);
@@ -107,7 +106,7 @@ export class IssuedTokens {
       joinRule: terms.joinRule,
       id,
     };
-    await store.put(space, fingerprint, issued, { ifVersion: null });
+    await this.#tokens.at(fingerprint).create(issued);
     events.publish({ type: 'TOKEN_ISSUED', by, fingerprint });
     return { token: new Secret(token), listed: { fingerprint, issued, revocation: undefined, usesSpent: 0 } };
   }
@@ -119,8 +118,8 @@ export class IssuedTokens {
     // All fingerprints have one length, so a proper prefix sorts just before those that start with it.
     const start = prefix.slice(0, -1);
     const isSelected = (fingerprint: string) => fingerprint > after && fingerprint.startsWith(prefix);
-    for await (const entry of this.#entries(after > start ? after : start)) {
-      if (issued.size === limit || !entry.key.startsWith(start)) break;
+    for await (const entry of this.#tokens.entries({ prefix: start, after: after > start ? after : start })) {
+      if (issued.size === limit) break;
       const token = this.#current(entry);
       if (token !== undefined && isSelected(entry.key)) issued.set(entry.key, token);
     }
@@ -143,7 +142,7 @@ export class IssuedTokens {
   /** Counts the tokens that occupy the list. @throws the store's error */
   async count(): Promise<number> {
     let count = 0;
-    for await (const entry of this.#entries('')) if (this.#current(entry) !== undefined) count += 1;
+    for await (const entry of this.#tokens.entries()) if (this.#current(entry) !== undefined) count += 1;
     this.lastCount = count;
     return count;
   }
@@ -153,8 +152,8 @@ export class IssuedTokens {
     const { store, clock } = this.#options;
     const isFull = async () => (await store.count(space)) >= maxIssuedTokens;
     if (clock.monotonic() < this.#pruneAt && !(await isFull())) return;
-    for await (const entry of this.#entries('')) {
-      if (this.#current(entry) === undefined) await store.delete(space, entry.key, entry.version);
+    for await (const entry of this.#tokens.entries()) {
+      if (this.#current(entry) === undefined) await this.#tokens.at(entry.key).deleteIf(entry.version);
     }
     this.#pruneAt = clock.monotonic() + pruneIntervalMs;
     if (await isFull()) throw new TokensLimitError();
@@ -164,18 +163,9 @@ export class IssuedTokens {
    * Returns undefined if the entry is unreadable or obsolete. It lasts as long as the count of the token's uses.
    * For a token without an expiry, the revocation takes its place.
    */
-  #current({ key, value }: KeyedEntry): IssuedToken | undefined {
+  #current({ key, value: token }: Listed<IssuedToken>): IssuedToken | undefined {
     const { revocations, clock } = this.#options;
-    const token = issuedTokenSchema.safeParse(value).data;
     const endedAt = token?.expiresAt ?? revocations.all.get(key)?.at;
     return endedAt !== undefined && endedAt + keptAfterExpiryMs <= clock.now() ? undefined : token;
-  }
-
-  async *#entries(start: string): AsyncGenerator<KeyedEntry> {
-    for (let after: string | undefined = start; after !== undefined; ) {
-      const page = await this.#options.store.list(space, after, pageSize);
-      yield* page;
-      after = page.at(-1)?.key;
-    }
   }
 }

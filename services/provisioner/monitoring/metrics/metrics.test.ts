@@ -21,7 +21,7 @@ function started(eventLog?: EventLogStatus) {
   const metrics = new Metrics({ site: 'lab', service: 'provisioner' });
   const meters = createMeters(metrics);
   registerGauges(metrics, {
-    fleet: () => ({
+    scheduler: () => ({
       hosts: { QUEUED: 1, RUNNING: 2, HELD: 3, BACKING_OFF: 4 },
       queued: 1,
       oldestQueuedMs: 1_500,

@@ -5,7 +5,7 @@ import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import type { HelperObservation } from '../../content/helper/site-helper.js';
 import type { AttemptObserver, NodeRpc } from '../../cycle/node-client/node-client.js';
 import { hostStates } from '../../cycle/queue/admission.js';
-import type { FleetStatus } from '../../cycle/queue/scheduler.js';
+import type { SchedulerStatus } from '../../cycle/queue/scheduler.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
 import type { CallCode } from '../../model/node-agent.js';
 import type { NodeEvent } from '../../model/node-event.js';
@@ -21,7 +21,7 @@ export interface Meters extends EventSink, AttemptObserver {
 
 /** The values that are read at each scrape. */
 export interface GaugeSources {
-  fleet(): FleetStatus;
+  scheduler(): SchedulerStatus;
   paused(): boolean;
   /** The number of connected discovery watches. */
   discoveriesConnected(): number;
@@ -149,17 +149,21 @@ export function registerGauges(metrics: Metrics, state: GaugeSources): void {
     help: 'Known hosts by state.',
     labels: { state: hostStates },
     read: (set) => {
-      const { hosts } = state.fleet();
+      const { hosts } = state.scheduler();
       for (const name of hostStates) set({ state: name }, hosts[name]);
     },
   });
-  metrics.gauge({ name: 'queue_entries', help: 'Queued hosts.', read: () => state.fleet().queued });
+  metrics.gauge({ name: 'queue_entries', help: 'Queued hosts.', read: () => state.scheduler().queued });
   metrics.gauge({
     name: 'oldest_queued_seconds',
     help: 'Wait time of the oldest queued host; 0 if the queue is empty.',
-    read: () => state.fleet().oldestQueuedMs / 1000,
+    read: () => state.scheduler().oldestQueuedMs / 1000,
   });
-  metrics.gauge({ name: 'busy_workers', help: 'Runs in progress.', read: () => state.fleet().busyWorkers });
+  metrics.gauge({
+    name: 'busy_workers',
+    help: 'Runs in progress.',
+    read: () => state.scheduler().busyWorkers,
+  });
   metrics.gauge({
     name: 'discovery_connected',
     help: 'Discovery services with a connected watch.',

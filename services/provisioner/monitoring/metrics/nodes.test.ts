@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import type { RunId } from '../../../../shared/model/identity.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { Metrics } from '../../../../shared/telemetry/metrics.js';
 import { watchOf } from '../../../../test/support/diagnosis.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
@@ -24,11 +25,14 @@ function started(nodes: readonly [NodeRecord['state'], number?][]) {
   const [all, warn] = [vi.fn(() => records), vi.fn()];
   const get = (name: string) => records.find((record) => record.identity === name);
   const owned = { all, get, size: records.length, partitions: [] };
-  const { close, publish } = createNodeMetrics({
+  const closed = new AbortController();
+  const close = () => closed.abort();
+  const { publish } = createNodeMetrics({
+    signal: closed.signal,
     metrics,
     health: new HealthCache({ records: owned, site: watchOf(clock), clock }),
     clock,
-    log: { warn },
+    log: { ...silentLogger(), warn },
   });
   const scrape = async () =>
     (await metrics.registry.metrics())

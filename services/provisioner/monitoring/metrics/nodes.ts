@@ -1,35 +1,33 @@
 // Provides the metrics about the nodes that this process owns, and warns while some have expired credentials.
 
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import { isWithdrawn } from '../../../../shared/model/causes.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import type { EventSink } from '../../model/event.js';
 import { healths } from '../../model/finding.js';
 import { nodeConditions, nodeStates } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import { driftReasons } from '../diagnosis/problems.js';
 import { type FindingCode, findingCodes } from '../diagnosis/rules.js';
 import type { HealthCache } from '../selection/health-cache.js';
 import { sumByKey, type Tally } from '../selection/tally.js';
 
-export interface NodeMetricsOptions {
+export interface NodeMetricsOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly metrics: Metrics;
   readonly health: Pick<HealthCache, 'currentSync' | 'recent'>;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 export interface NodeMetrics extends EventSink {
   /** Counts the nodes with overdue and expired credentials. */
   alarms(): Readonly<Record<'EXPIRING' | 'EXPIRED', number>>;
-  close(): void;
 }
 
 const checkIntervalMs = 60_000;
 
-/** Registers the metrics, and checks for expired credentials until it is closed. */
-export function createNodeMetrics({ metrics, health: cache, clock, log }: NodeMetricsOptions): NodeMetrics {
+/** Registers the metrics, and checks for expired credentials every minute. */
+export function createNodeMetrics(options: NodeMetricsOptions): NodeMetrics {
+  const { metrics, health: cache, clock, log } = options;
   let expired = 0;
   const warning = new ThrottledWarning(clock, (message) =>
     log.warn({ event: 'node_credentials_expired', count: expired }, message),
@@ -111,17 +109,12 @@ export function createNodeMetrics({ metrics, health: cache, clock, log }: NodeMe
     help: 'Nodes with a credential that is missing, for another key or not yet valid.',
     read: () => nodesWith('CREDENTIALS_UNUSABLE', current()),
   });
-  const schedule = (): Timer =>
-    clock.setTimer(checkIntervalMs, () => {
-      alarms();
-      timer = schedule();
-    });
-  let timer = schedule();
   const alarms = () => {
     const tally = warnOfExpired(cache.recent());
     return { EXPIRING: nodesWith('CREDENTIALS_EXPIRING', tally), EXPIRED: expired };
   };
-  return { publish: updateCounter(metrics), alarms, close: () => timer.cancel() };
+  void repeat(options, { everyMs: checkIntervalMs, waitsFirst: true }, alarms);
+  return { publish: updateCounter(metrics), alarms };
 }
 
 function updateCounter(metrics: Metrics): EventSink['publish'] {

@@ -3,20 +3,19 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import type { Clock } from '../../../../shared/async/clock.js';
 import { clip } from '../../../../shared/text.js';
-import type { EventSink, ProvisioningEvent } from '../../model/event.js';
+import type { ProvisioningEvent } from '../../model/event.js';
 import { problemKey, type SiteProblem, severities } from '../../model/problem.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { siteEntry } from '../../state/store/space.js';
 import type { ProblemKind } from './kinds.js';
 
-export interface AnnouncerOptions {
-  readonly store: Pick<KeyedStore, 'get' | 'put'>;
-  readonly events: EventSink;
+export interface AnnouncerOptions extends Pick<Runtime, 'clock' | 'events'> {
+  readonly store: KeyedStore;
   /** This member's name. Empty without a cluster. */
   readonly member: string;
   readonly isLive: (member: string) => boolean;
-  readonly clock: Clock;
 }
 
 /** Times are monotonic milliseconds. */
@@ -98,19 +97,20 @@ export class ProblemAnnouncer {
   /** Stores and publishes the changes. After a conflict, the next call retries them. @throws the store's error */
   async announce(): Promise<void> {
     const { store, events, member } = this.#options;
-    const entry = await store.get('site', 'problems');
-    const before = announcedSchema.parse(entry?.value);
+    const entry = siteEntry(store, 'problems', announcedSchema);
+    const { value: before = [], version } = (await entry.read()) ?? {};
     const announced = new Map(before.map((each) => [problemKey(each.problem), each]));
     const changes: ProvisioningEvent[] = [];
     for (const [key, tracked] of this.#current) {
       const { problem, peak } = tracked;
       const levels = announced.get(key)?.levels ?? [];
       if (!hasStarted(tracked) || levels.some(([, level]) => level >= peak.level)) continue;
-      announced.set(key, { problem, levels });
+      announced.set(key, { ...announced.get(key), problem, levels });
       changes.push({ type: 'PROBLEM_STARTED', ...problem, members: [member].filter(Boolean) });
     }
     const after: typeof before = [];
-    for (const [key, { problem, levels }] of announced) {
+    for (const [key, stored] of announced) {
+      const { problem, levels } = stored;
       const seenBy = new Map(levels.filter(([name]) => this.#mayStillSee(name)));
       const own = this.#current.get(key);
       if (own) {
@@ -118,13 +118,12 @@ export class ProblemAnnouncer {
         const limit = hasStarted(own) ? own.peak.level : Math.max(...levels.map(([, level]) => level));
         seenBy.set(member, Math.max(Math.min(own.peak.level, limit), seenBy.get(member) ?? 0));
       }
-      if (seenBy.size > 0) after.push({ problem, levels: [...seenBy].sort() });
+      if (seenBy.size > 0) after.push({ ...stored, levels: [...seenBy].sort() });
       else
         changes.push({ type: 'PROBLEM_ENDED', ...problem, members: levels.flatMap(([name]) => name || []) });
     }
     if (isDeepStrictEqual(before, after)) return;
-    const { status } = await store.put('site', 'problems', after, { ifVersion: entry?.version ?? null });
-    if (status === 'OK') for (const event of changes) events.publish(event);
+    if (await entry.write(after, version)) for (const event of changes) events.publish(event);
   }
 
   #mayStillSee(name: string): boolean {

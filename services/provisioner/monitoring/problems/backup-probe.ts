@@ -4,12 +4,13 @@ import { z } from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';
 import type { Binding } from '../../model/binding.js';
-import { type KeyedStore, siteSpace } from '../../state/store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { type Entry, siteEntry } from '../../state/store/space.js';
 
 export interface BackupProbeOptions {
   /** The setting `backup_within`. 0 turns the check off. */
   readonly withinMs: number;
-  readonly store: Pick<KeyedStore, 'get' | 'put'>;
+  readonly store: KeyedStore;
   /** Returns the bindings of this member. */
   readonly bindings: () => Iterable<Pick<Binding, 'boundAt' | 'retired'>>;
   readonly revisions: {
@@ -22,26 +23,23 @@ export interface BackupProbeOptions {
 /** The last backup holds the changes up to `at`, in Unix milliseconds. */
 export const lastBackupSchema = z.object({ at: z.number() });
 
-const key = 'last-backup';
+type LastBackup = z.infer<typeof lastBackupSchema>;
 
 export class BackupProbe {
   /** As of the last poll. It has no count, so that the status of a cluster can merge the members' problems. */
   whyOverdue: string | undefined;
   readonly #options: BackupProbeOptions;
+  readonly #last: Entry<LastBackup>;
 
   constructor(options: BackupProbeOptions) {
     this.#options = options;
+    this.#last = siteEntry(options.store, 'last-backup', lastBackupSchema, { at: 0 });
   }
 
   /** @param ageMs the time since the backup began to read the store. @throws the store's error */
   async record(ageMs: number): Promise<void> {
-    const { store, clock } = this.#options;
-    const at = clock.now() - ageMs;
-    for (let isStored = false; !isStored; ) {
-      const last = await this.#read();
-      if (last.at >= at) break;
-      isStored = (await store.put(siteSpace, key, { at }, { ifVersion: last.version })).status === 'OK';
-    }
+    const at = this.#options.clock.now() - ageMs;
+    await this.#last.update((last) => (this.#timeOf(last) >= at ? last : { ...last, at }));
     await this.poll();
   }
 
@@ -50,15 +48,15 @@ export class BackupProbe {
     const { withinMs, bindings, revisions, secrets, clock } = this.#options;
     if (withinMs === 0) return;
     const { publications } = await revisions.history();
-    const last = await this.#read();
+    const lastAt = this.#timeOf(await this.#last.get());
     const dueBefore = clock.now() - withinMs;
-    const isOverdue = (at = 0) => at > last.at && at < dueBefore;
+    const isOverdue = (at = 0) => at > lastAt && at < dueBefore;
     const changes: string[] = [];
     if (hasOverdueBinding(bindings(), isOverdue)) changes.push('names were bound or retired');
     const oldest = publications.at(-1);
     // The history is bounded, so frequent publications can displace the overdue one.
     const mayHaveDropped =
-      oldest !== undefined && oldest.sequence > 1 && oldest.at > last.at && last.at < dueBefore;
+      oldest !== undefined && oldest.sequence > 1 && oldest.at > lastAt && lastAt < dueBefore;
     if (mayHaveDropped || publications.some(({ at }) => isOverdue(at)))
       changes.push('profiles were published');
     if ((await secrets?.read())?.values.some(({ at }) => isOverdue(at))) changes.push('secrets were stored');
@@ -67,11 +65,9 @@ export class BackupProbe {
   }
 
   /** A time in the future comes from a wrong clock, and would hide every change until then. */
-  async #read(): Promise<{ readonly at: number; readonly version: string | null }> {
-    const { store, withinMs, clock } = this.#options;
-    const entry = await store.get(siteSpace, key);
-    const at = lastBackupSchema.safeParse(entry?.value).data?.at ?? 0;
-    return { at: at > clock.now() + withinMs ? 0 : at, version: entry?.version ?? null };
+  #timeOf({ at }: LastBackup = { at: 0 }): number {
+    const { withinMs, clock } = this.#options;
+    return at > clock.now() + withinMs ? 0 : at;
   }
 }
 

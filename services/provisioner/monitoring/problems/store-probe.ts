@@ -1,8 +1,10 @@
 // Detects a full disk and failed writes of the keyed store, and their end, even if the site is idle.
 
 import { statfs } from 'node:fs/promises';
+import { z } from 'zod';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { StoreError } from '../../state/store/log-store.js';
+import { siteEntry } from '../../state/store/space.js';
 
 /** A smaller write could fit into the file's last block on a full disk. */
 const padding = ' '.repeat(8_192);
@@ -44,10 +46,8 @@ export class StoreProbe {
     const isFull = disk && disk.blocks > 0 && disk.bavail === 0;
     this.#diskError = isFull ? `no space is left on the disk of ${this.#dataDir}` : undefined;
     if (this.#writeError === undefined) return;
-    const ifVersion = (await this.keyed.get('site', 'write-probe'))?.version ?? null;
-    const result = await this.keyed.put('site', 'write-probe', padding, { ifVersion });
-    if (result.status !== 'OK') return;
-    await this.keyed.delete('site', 'write-probe', result.version);
+    const entry = siteEntry(this.keyed, 'write-probe', z.string());
+    await entry.deleteIf(await entry.set(padding));
     this.#writeError = undefined;
   }
 }

@@ -39,7 +39,7 @@ export interface Survey {
   readonly usedProfiles: readonly string[];
   readonly records: readonly NodeRecord[];
   readonly summary?: Summary | undefined;
-  /** The owner's nodes that await an assessment, whether or not they match. Members before 0.6.0 omit it. */
+  /** The owner's nodes that await an assessment, whether or not they match. */
   readonly unassessed?: number;
   /** True if an input of the selection, such as the data file, is still being loaded. All nodes are then unassessed. */
   readonly isLoading?: boolean;

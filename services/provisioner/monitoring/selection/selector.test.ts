@@ -118,8 +118,7 @@ it.each([
     ['a', 'b'],
     undefined,
   ],
-  ['a member of 0.5.0 flushes its records', false, [tooOld, older], ['stored'], undefined],
-  ['a member is too old to flush', false, [tooOld], ['stored'], [0]],
+  ['a member cannot evaluate the query', false, [tooOld], ['stored'], [0]],
   ['a member does not answer', false, [silent], ['stored'], [0]],
   ['a member does not answer and its own write is delayed', true, [silent], ['stored'], []],
 ])(

@@ -1,16 +1,16 @@
 // Reads node records from the store, and asks their owners to confirm that those records are current.
 
 import { sleep } from '../../../../shared/async/clock.js';
+import { withWritesOfOlderMembers } from './compat/unreported-writes.js';
 import {
   type Coverage,
   coverageOf,
   movingNodes,
-  type PeerFailure,
   peerTimeoutMs,
   retries,
   type SurveyPeers,
 } from './coverage.js';
-import { type OwnNodesOptions, type Query, type Survey, surveyWrites } from './own-nodes.js';
+import { type OwnNodesOptions, type Query, surveyWrites } from './own-nodes.js';
 
 export interface StoreReaderOptions extends Pick<OwnNodesOptions, 'records' | 'clock'> {
   readonly surveyPeers?: SurveyPeers | undefined;
@@ -71,17 +71,6 @@ export class StoreReader {
     const ask = async (query: Omit<Query, 'selection'>): ReturnType<SurveyPeers> =>
       (await this.#options.surveyPeers?.({ selection: {}, ...query }, peerTimeoutMs.partial)) ?? [];
     // A query with no conditions only asks each member about its writes.
-    const answers = await ask({ conditions: [] });
-    if (!answers.some(isFromOlderMember)) return answers;
-    // A member before 0.7.0 reports its writes only in answer to a flush.
-    return (await ask({ flush: true })).map((answer) =>
-      'partitions' in answer
-        ? { ...answer, writes: answer.writeError === undefined ? 'CURRENT' : 'FAILING' }
-        : answer,
-    );
+    return await withWritesOfOlderMembers(await ask({ conditions: [] }), () => ask({ flush: true }));
   }
-}
-
-function isFromOlderMember(answer: Survey | PeerFailure): boolean {
-  return 'partitions' in answer ? answer.writes === undefined : answer.isTooOld;
 }

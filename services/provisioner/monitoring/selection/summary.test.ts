@@ -34,11 +34,3 @@ test('groups causes by origin without secondary findings, and still counts every
     ['OUTDATED', undefined, 3],
   ]);
 });
-
-test('takes the causes of an older member from its groups', () => {
-  const { causes: _, ...older } = summaryOf('a1');
-  expect(counts(mergeSummaries([older, summaryOf('a2')]).causes)).toEqual([
-    ['UPDATE_FAILED', 'a', 2],
-    ['OUTDATED', undefined, 1],
-  ]);
-});

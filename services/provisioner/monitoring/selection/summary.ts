@@ -28,8 +28,8 @@ export interface Summary {
   readonly cells: readonly Cell[];
   /** One for each code. */
   readonly groups: readonly FindingGroup[];
-  /** One for each code, reason and origin, without secondary findings. Members before 0.6.0 omit it. */
-  readonly causes?: readonly FindingGroup[];
+  /** One for each code, reason and origin, without secondary findings. */
+  readonly causes: readonly FindingGroup[];
   /** The number of nodes for each of {@link expiryHorizonsMs}. */
   readonly expiring: readonly number[];
   /** The first expiry that is still to come, in Unix milliseconds. */
@@ -77,7 +77,7 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
   const causes = new Map<string, FindingGroup>();
   for (const summary of summaries) {
     for (const group of summary.groups) addGroup(groups, group.first.code, group);
-    for (const group of summary.causes ?? summary.groups) addGroup(causes, causeKey(group.first), group);
+    for (const group of summary.causes) addGroup(causes, causeKey(group.first), group);
   }
   return {
     cells: summaries.flatMap(({ cells }) => cells),

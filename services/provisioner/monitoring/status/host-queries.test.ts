@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { newRunId } from '../../../../shared/model/identity.js';
-import { FleetHarness } from '../../../../test/support/harnesses/fleet-harness.js';
+import { SchedulerHarness } from '../../../../test/support/harnesses/scheduler-harness.js';
 import { defaultContext } from '../../../../test/support/harnesses/waits-harness.js';
 import { identity } from '../../../../test/support/node-events.js';
 import { sampleEvents } from '../../../../test/support/provisioning-events.js';
@@ -13,12 +13,12 @@ const all = runs.flatMap(({ RUN_STARTED, RUN_FINISHED }) => [RUN_STARTED, RUN_FI
 const newestFirst = runs.map(({ RUN_STARTED }) => RUN_STARTED.runId).reverse();
 
 function details(recorded: ProvisioningEvent[], logged: ProvisioningEvent[], provisioner = 'this') {
-  const { clock, fleet, records } = new FleetHarness();
+  const { clock, scheduler, records } = new SchedulerHarness();
   for (const event of recorded) records.publish(event);
   return new HostQueries({
     clock,
     about: { site: 'lab', provisioner: 'this', version: '', startedAt: clock.now() },
-    hostReader: fleet.hostReader,
+    hostReader: scheduler.hostReader,
     recordOf: records.get,
     pendingConfirmation: () => undefined,
     waitContext: () => defaultContext,

@@ -1,4 +1,4 @@
-// Answers ListHosts and GetHost. The node's record gives its state and past, the fleet's host its place in the
+// Answers ListHosts and GetHost. The node's record gives its state and past, the scheduler's host its place in the
 // schedule, and the event log the runs that the record no longer has.
 
 import type { Clock } from '../../../../shared/async/clock.js';
@@ -81,7 +81,7 @@ export class HostQueries {
     this.#options = options;
   }
 
-  /** Returns one page of the hosts in the fleet, ordered by identity. */
+  /** Returns one page of the hosts in the scheduler, ordered by identity. */
   page(query: HostQuery): { readonly hosts: readonly HostSummary[]; readonly more: boolean } {
     const { hostReader, recordOf } = this.#options;
     const { hosts, more } = hostReader.page(query);

@@ -8,7 +8,7 @@ import type { ProfileSource } from '../../content/profiles/profile-source.js';
 import type { Confirmations } from '../../cycle/confirmations.js';
 import type { Breaker } from '../../cycle/queue/breaker.js';
 import type { OperatorPause } from '../../cycle/queue/pause.js';
-import type { Fleet } from '../../cycle/queue/scheduler.js';
+import type { Scheduler } from '../../cycle/queue/scheduler.js';
 import type { StalenessPolicy } from '../../cycle/queue/staleness.js';
 import type { Sightings } from '../../cycle/sightings/sightings.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
@@ -28,7 +28,7 @@ export interface OverviewOptions {
     readonly helperSlots: number;
     readonly helperTimeoutMs: number;
   };
-  readonly fleet: Pick<Fleet, 'status' | 'hostReader'>;
+  readonly scheduler: Pick<Scheduler, 'status' | 'hostReader'>;
   readonly records: Pick<NodeRecords, 'get'>;
   readonly freshness: Pick<StalenessPolicy, 'intervalMs'>;
   readonly confirmations: Pick<Confirmations, 'pending' | 'waitsFor'>;
@@ -54,7 +54,7 @@ export class Overview implements EventSink {
 
   constructor(options: OverviewOptions) {
     const { clock, confirmations } = options;
-    const { hostReader } = options.fleet;
+    const { hostReader } = options.scheduler;
     this.#options = options;
     this.about = options.about;
     this.#counters = new RunCounters(clock);
@@ -70,8 +70,18 @@ export class Overview implements EventSink {
 
   /** Returns the provisioner's current status. */
   status(): ProvisionerStatus {
-    const { about, bounds, readiness, pause, fleet, confirmations, breaker, sightings, log, credentials } =
-      this.#options;
+    const {
+      about,
+      bounds,
+      readiness,
+      pause,
+      scheduler,
+      confirmations,
+      breaker,
+      sightings,
+      log,
+      credentials,
+    } = this.#options;
     const { profiles, helper, problems } = this.#options;
     const { dropped, perSecond, outcomes, confirmed, missed } = this.#counters;
     return {
@@ -80,7 +90,7 @@ export class Overview implements EventSink {
       readiness: readiness(),
       problems: problems(),
       pause: pause.record,
-      fleet: fleet.status,
+      scheduler: scheduler.status,
       dropped,
       perSecond,
       outcomes,
@@ -103,17 +113,17 @@ export class Overview implements EventSink {
   }
 
   #waitContext(): WaitContext {
-    const { clock, bounds, pause, breaker, fleet, freshness, sightings, helper } = this.#options;
+    const { clock, bounds, pause, breaker, scheduler, freshness, sightings, helper } = this.#options;
     return {
       now: clock.now(),
       pause: pause.record,
       suspendedReason: this.#options.suspendedReason?.(),
       breaker: breaker.status,
-      workers: { busy: fleet.status.busyWorkers, total: bounds.workers },
+      workers: { busy: scheduler.status.busyWorkers, total: bounds.workers },
       intervalMs: freshness.intervalMs,
       discoveryMissing: sightings.disconnectedReason,
       queueLimit: bounds.queueLimit,
-      queueIsFull: fleet.status.queued >= bounds.queueLimit,
+      queueIsFull: scheduler.status.queued >= bounds.queueLimit,
       helper: {
         slots: bounds.helperSlots,
         waiting: helper?.waiting ?? 0,

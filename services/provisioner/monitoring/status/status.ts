@@ -3,7 +3,7 @@
 import type { Readiness } from '../../../../shared/telemetry/monitor.js';
 import type { ProfilesStatus } from '../../content/profiles/profile-source.js';
 import type { BreakerStatus } from '../../cycle/queue/breaker.js';
-import type { FleetStatus } from '../../cycle/queue/scheduler.js';
+import type { SchedulerStatus } from '../../cycle/queue/scheduler.js';
 import type { WatchStatus } from '../../cycle/sightings/watch.js';
 import type { SiteProblem } from '../../model/problem.js';
 import type { EventLogStatus as LogStatus } from '../../state/events/log/status.js';
@@ -38,7 +38,7 @@ export interface ProvisionerStatus extends ProvisionerInfo {
   readonly readiness: Readiness;
   readonly problems: readonly SiteProblem[];
   readonly pause: PauseRecord | undefined;
-  readonly fleet: FleetStatus;
+  readonly scheduler: SchedulerStatus;
   readonly bounds: ProvisionerLimits;
   readonly dropped: number;
   readonly perSecond: Readonly<Record<RateName, number>>;

@@ -17,18 +17,15 @@ import {
   resourceFromAttributes,
 } from '@opentelemetry/resources';
 import { BasicTracerProvider, BatchSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-base';
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import { productVersion } from '../../../../shared/telemetry/version.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Span, SpanAttributes, Tracer } from '../../model/trace.js';
 
-export interface TracerOptions {
+export interface TracerOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly site: string;
   /** This provisioner's instance ID. */
   readonly instance: string;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'info' | 'warn'>;
 }
 
 /** About 700 runs. Further spans are dropped while the collector is slow. */

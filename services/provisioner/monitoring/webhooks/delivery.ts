@@ -3,9 +3,8 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { backoffMs } from '../../../../shared/async/backoff.js';
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { sleep } from '../../../../shared/async/clock.js';
+import type { Runtime } from '../../model/runtime.js';
 import { nothingPending, type WebhookCursor, type WebhookSettings } from '../../model/webhook.js';
 import { lingerMs } from '../../state/events/watch/commit-notifier.js';
 import type { Position } from '../../state/events/watch/start.js';
@@ -22,16 +21,13 @@ export interface DeliveryObserver {
   settled(counts: Message['counts'], result: 'DELIVERED' | 'SKIPPED'): void;
 }
 
-export interface DeliveryOptions {
+export interface DeliveryOptions extends Pick<Runtime, 'clock' | 'log' | 'random'> {
   readonly settings: WebhookSettings;
   readonly source: MessageSource;
   readonly store: WebhookStore;
   readonly sender: Sender;
   readonly repeats: SlackRepeats;
   readonly observer: DeliveryObserver;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
 export type SkipResult =

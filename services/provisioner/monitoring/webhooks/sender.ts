@@ -12,7 +12,7 @@ import { type CloudEvent, type Payload, toPayload } from './cloud-events.js';
 import { excerptOf } from './excerpt.js';
 import { readHeaders } from './headers.js';
 import { readKeys, SecretFileError, signatureHeaders } from './signing.js';
-import { toSlackPayload } from './slack-payload.js';
+import { literal } from './slack-literal.js';
 
 export type SendResult =
   | { readonly delivered: true; readonly status: number }
@@ -143,4 +143,16 @@ function explain(error: unknown): string {
   if (error instanceof SecretFileError) return `${error.setting}: ${error.message}`;
   const code = errorCode(error) ?? 'UNKNOWN';
   return `${explanations.find(([pattern]) => pattern.test(code))?.[1] ?? 'the request failed'} (${code})`;
+}
+
+/** @param event a summary or a sample */
+function toSlackPayload({ id, data }: CloudEvent): Payload {
+  const fields = data as { readonly text: string } | { readonly site: string; readonly webhook: string };
+  const text =
+    'text' in fields
+      ? fields.text
+      : `Slipway site ${literal(fields.site, 64)}: this is a test of the webhook ${literal(fields.webhook, 64)}`;
+  // Mattermost ignores `blocks`, so the whole message is in `text`.
+  const body = { text, parse: 'none', unfurl_links: false, unfurl_media: false };
+  return { id, contentType: 'application/json; charset=utf-8', body: Buffer.from(JSON.stringify(body)) };
 }

@@ -2,6 +2,7 @@
 
 import { isWithdrawn } from '../../../../shared/model/causes.js';
 import { shortChange } from '../../../../shared/model/change-id.js';
+import { eventTypesFor } from '../../../../shared/model/event-types.js';
 import { shortRevision } from '../../../../shared/model/profiles-revision.js';
 import type { SiteProblem } from '../../model/problem.js';
 import type { CloudEvent } from './cloud-events.js';
@@ -25,25 +26,7 @@ type Details = Readonly<
     readonly revision?: string;
   };
 
-/** Failures, and changes that affect the whole site. */
-export const defaultTypes = [
-  'RUN_FINISHED',
-  'UPDATE_FINISHED',
-  'UPDATE_FAILED',
-  'ACTIVATION_FAILED',
-  'CONFIRMATION_MISSED',
-  'PROVISION_LOOP',
-  'NODE_CONFLICT',
-  'HOST_DROPPED',
-  'BREAKER_OPENED',
-  'BREAKER_CLOSED',
-  'PROBLEM_STARTED',
-  'PROBLEM_ENDED',
-  'PAUSED',
-  'RESUMED',
-  'ENROLMENT_OPENED',
-  'CHANGE_UNDONE',
-] as const;
+export const defaultTypes: readonly string[] = eventTypesFor('chat');
 
 /** Returns false for a run or an update that finished without a failure or a refusal, and for a duplicate. */
 export function isNoteworthy(event: CloudEvent): boolean {

@@ -1,13 +1,11 @@
 // Runs the configured webhooks that this provisioner owns, and lists the status of all.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
 import { TimeSlicer } from '../../../../shared/async/time-slicer.js';
 import { systemLookup } from '../../../../shared/net/lookup.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import type { Membership } from '../../cluster/membership.js';
 import type { EventLogReader } from '../../model/log-reader.js';
+import type { Runtime } from '../../model/runtime.js';
 import { newCursor, type WebhookSettings } from '../../model/webhook.js';
 import { everyEvent } from '../../state/events/watch/filter.js';
 import { StoreError } from '../../state/store/log-store.js';
@@ -20,7 +18,7 @@ import { SlackRepeats } from './slack-repeats.js';
 import { defaultTypes, isNoteworthy } from './slack-topics.js';
 import { Webhook, type WebhookStatus } from './webhook.js';
 
-export interface WebhooksOptions {
+export interface WebhooksOptions extends Pick<Runtime, 'clock' | 'log' | 'random'> {
   readonly settings: readonly WebhookSettings[];
   readonly site: string;
   readonly events: EventLogReader;
@@ -29,9 +27,6 @@ export interface WebhooksOptions {
   /** Returns true while no event may be delivered. Call {@link Webhooks.refresh} after it changes. */
   readonly isHeld?: () => boolean;
   readonly metrics: Metrics;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
 export interface OwnedWebhookStatus extends WebhookStatus {

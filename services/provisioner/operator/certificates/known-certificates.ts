@@ -9,10 +9,11 @@ import {
   type OperatorCertificate,
   operatorCertificateSchema,
 } from '../../model/operator-certificate.js';
-import type { KeyedEntry, KeyedStore } from '../../state/store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { Space, type Versioned } from '../../state/store/space.js';
 
 export interface KnownCertificatesOptions {
-  readonly store: Pick<KeyedStore, 'list' | 'put' | 'delete'>;
+  readonly store: KeyedStore;
   readonly clock: Clock;
   /** Default: {@link maxOperatorCertificates}. */
   readonly limit?: number;
@@ -21,8 +22,6 @@ export interface KnownCertificatesOptions {
 /** Above it, the certificates that expire first are dropped. */
 const maxOperatorCertificates = 5_000;
 
-const space = 'operator-certificates';
-const pageSize = 1_000;
 const syncIntervalMs = 10_000;
 /** An open stream uses its certificate every second, so a later use is stored only once the stored one is this old. */
 const useWriteIntervalMs = 5 * 60_000;
@@ -30,6 +29,7 @@ const useWriteIntervalMs = 5 * 60_000;
 export class KnownCertificates {
   readonly #options: KnownCertificatesOptions;
   readonly #limit: number;
+  readonly #stored: Space<OperatorCertificate>;
   /** By {@link idOf}. */
   readonly #all = new Map<string, OperatorCertificate>();
   /** Monotonic milliseconds. */
@@ -39,6 +39,7 @@ export class KnownCertificates {
 
   constructor(options: KnownCertificatesOptions) {
     this.#options = options;
+    this.#stored = new Space(options.store, 'operator-certificates', operatorCertificateSchema);
     this.#limit = options.limit ?? maxOperatorCertificates;
   }
 
@@ -80,32 +81,30 @@ export class KnownCertificates {
   }
 
   async #syncOnce(): Promise<void> {
-    const { store, clock } = this.#options;
-    this.#syncAt = clock.monotonic() + syncIntervalMs;
+    this.#syncAt = this.#options.clock.monotonic() + syncIntervalMs;
     const stored = await this.#load();
     this.#prune();
-    for (const [id, { version }] of stored) if (!this.#all.has(id)) await store.delete(space, id, version);
+    for (const [id, { version }] of stored)
+      if (!this.#all.has(id)) await this.#stored.at(id).deleteIf(version);
     for (const [id, certificate] of [...this.#all]) {
       const entry = stored.get(id);
-      if (entry !== undefined && !this.#isOutdated(entry.certificate, certificate)) continue;
-      // After a conflict, another member has stored the certificate, and the next pass adds this use.
-      await store.put(space, id, certificate, { ifVersion: entry?.version ?? null });
+      if (entry !== undefined && !this.#isOutdated(entry.value, certificate)) continue;
+      if (entry === undefined) await this.#stored.at(id).create(certificate);
+      else
+        await this.#stored
+          .at(id)
+          .update((current) => current && { ...current, ...laterUsed(certificate, current) });
     }
   }
 
   /** Merges the stored certificates into memory, and returns them. It skips an unreadable entry. */
-  async #load(): Promise<Map<string, { certificate: OperatorCertificate; version: string }>> {
-    const stored = new Map<string, { certificate: OperatorCertificate; version: string }>();
-    let page: KeyedEntry[] = [];
-    do {
-      page = await this.#options.store.list(space, page.at(-1)?.key ?? '', pageSize);
-      for (const { key, value, version } of page) {
-        const certificate = operatorCertificateSchema.safeParse(value).data;
-        if (certificate === undefined) continue;
-        stored.set(key, { certificate, version });
-        this.#merge(key, certificate);
-      }
-    } while (page.length === pageSize);
+  async #load(): Promise<Map<string, Versioned<OperatorCertificate>>> {
+    const stored = new Map<string, Versioned<OperatorCertificate>>();
+    for await (const { key, value, version } of this.#stored.entries()) {
+      if (value === undefined) continue;
+      stored.set(key, { value, version });
+      this.#merge(key, value);
+    }
     return stored;
   }
 

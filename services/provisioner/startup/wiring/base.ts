@@ -6,16 +6,17 @@ import type { systemLookup } from '../../../../shared/net/lookup.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import type { Membership } from '../../cluster/membership.js';
-import type { FleetWork } from '../../cluster/partition-work.js';
+import type { PartitionWork } from '../../cluster/partition-work.js';
 import type { ProvisionerConfig } from '../../config.js';
 import type { ProgramRunner } from '../../content/helper/spawner/client.js';
 import type { ProfileSource } from '../../content/profiles/profile-source.js';
-import type { Fleet } from '../../cycle/queue/scheduler.js';
+import type { Scheduler } from '../../cycle/queue/scheduler.js';
 import { StalenessPolicy } from '../../cycle/queue/staleness.js';
 import type { CopyGuard } from '../../cycle/sightings/copy-guard.js';
 import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
 import type { ConnectDiscovery } from '../../cycle/sightings/watch.js';
 import type { Dial, FirstContact } from '../../model/node-agent.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Tracer } from '../../model/trace.js';
 import { createMeters, type Meters } from '../../monitoring/metrics/metrics.js';
 import type { PolledSources } from '../../monitoring/problems/problems.js';
@@ -30,6 +31,7 @@ import type { NodeRecordStore } from '../../state/store/node-record-store.js';
 import type { PauseStore } from '../../state/store/pause-store.js';
 import type { Planner } from '../../updates/plan/planner.js';
 import type { PlanPeers } from '../../updates/plan/shares.js';
+import { RolloutStore } from '../../updates/rollouts/rollout-store.js';
 import type { Trust } from '../trust.js';
 
 /** Resources that the caller opens and closes. */
@@ -83,18 +85,22 @@ export interface Overrides {
 export interface Base extends Dependencies {
   readonly config: ProvisionerConfig;
   readonly overrides: Overrides;
-  readonly clock: Clock;
-  readonly random: Random;
+  /** Its signal is aborted when the provisioner is closed. */
+  readonly runtime: Runtime & { readonly events: FanOut };
+  /** The same, with the earlier signal that is aborted when runs stop. For the components that lead to calls to nodes. */
+  readonly runsRuntime: Runtime;
   readonly meters: Meters;
   readonly staleness: StalenessPolicy;
-  readonly events: FanOut;
   readonly records: NodeRecords;
+  readonly rollouts: RolloutStore;
+  /** Returns the event log's ID, which changes after a restore or a failover. */
+  readonly logId: () => string;
 }
 
 /** The components that earlier ones call back into. They exist before the first callback. */
 export type Later = () => {
-  readonly fleet: Fleet;
-  readonly work: FleetWork | undefined;
+  readonly scheduler: Scheduler;
+  readonly work: PartitionWork | undefined;
   readonly planner: Planner;
   readonly nodes: NodeSelector;
 };
@@ -103,6 +109,7 @@ export function createBase(
   config: ProvisionerConfig,
   dependencies: Dependencies,
   overrides: Overrides,
+  signals: Readonly<Record<'runsStopped' | 'closed', AbortSignal>>,
 ): Base {
   const { log, metrics } = dependencies;
   const { clock = systemClock, random = systemRandom } = overrides;
@@ -124,5 +131,17 @@ export function createBase(
     clock,
     log,
   });
-  return { ...dependencies, config, overrides, clock, random, meters, staleness, events, records };
+  const runtime = { clock, log, random, events, signal: signals.closed };
+  return {
+    ...dependencies,
+    config,
+    overrides,
+    runtime,
+    runsRuntime: { ...runtime, signal: signals.runsStopped },
+    meters,
+    staleness,
+    records,
+    rollouts: new RolloutStore(dependencies.keyedStore),
+    logId: () => dependencies.recordedEvents.position().logId,
+  };
 }

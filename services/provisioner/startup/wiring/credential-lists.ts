@@ -19,8 +19,8 @@ export function createCredentialLists(
   issuedTokens: IssuedTokens;
   operatorDirectory: OperatorDirectory | undefined;
 } {
-  const { config, trust, keyedStore: store, events, clock } = base;
-  const common = { store, discovery: sightings, events, clock };
+  const { config, trust, runtime, keyedStore: store } = base;
+  const common = { ...runtime, store, discovery: sightings };
   const operators = new Revocations({ ...common, kind: 'operators', enforced: trust.tls?.revoked.published });
   const tokens = new Revocations({ ...common, kind: 'tokens', enforced: trust.tokenRevocations });
   const sources: SignerSources = {
@@ -31,12 +31,11 @@ export function createCredentialLists(
     tls: () => trust.tls?.files.current,
   };
   const issuedTokens = new IssuedTokens({
+    ...runtime,
     store,
     sign: (terms, now) => signLimitedToken(sources, terms, now),
     revocations: tokens,
     tokenRevocations: trust.tokenRevocations,
-    events,
-    clock,
   });
   return {
     revocations: { operators, tokens },
@@ -45,15 +44,20 @@ export function createCredentialLists(
   };
 }
 
-function createOperatorDirectory({ config, trust, keyedStore, clock }: Base): OperatorDirectory | undefined {
+function createOperatorDirectory({
+  config,
+  trust,
+  keyedStore,
+  runtime,
+}: Base): OperatorDirectory | undefined {
   const { tls } = trust;
   if (tls === undefined || config.tls.ca === undefined) return undefined;
   return new OperatorDirectory({
-    known: new KnownCertificates({ store: keyedStore, clock }),
+    ...runtime,
+    known: new KnownCertificates({ ...runtime, store: keyedStore }),
     files: new IssuedFiles(config.tls.ca),
     caPem: () => tls.files.current.caPem,
     rolesOf: compileRoles(config.tls.roles),
     revoked: tls.revoked,
-    clock,
   });
 }

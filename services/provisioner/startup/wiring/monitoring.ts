@@ -3,7 +3,7 @@
 import type { Readiness } from '../../../../shared/telemetry/monitor.js';
 import { productVersion } from '../../../../shared/telemetry/version.js';
 import type { OperatorPause } from '../../cycle/queue/pause.js';
-import type { Fleet } from '../../cycle/queue/scheduler.js';
+import type { Scheduler } from '../../cycle/queue/scheduler.js';
 import { registerDatabaseMetrics } from '../../monitoring/metrics/database.js';
 import { registerGauges } from '../../monitoring/metrics/metrics.js';
 import type { NodeMetrics } from '../../monitoring/metrics/nodes.js';
@@ -20,13 +20,26 @@ export function createStatus(
   base: Base,
   { sightings, nodeKeys }: Network,
   { confirmations, siteHelper, breaker }: Runs,
-  fleet: Fleet,
+  scheduler: Scheduler,
   pause: OperatorPause,
   nodeMetrics: NodeMetrics,
   isStopping: () => boolean,
 ): { readonly overview: Overview; readonly readiness: () => Readiness } {
-  const { config, instance, trust, records, staleness, eventLog, database, membership } = base;
-  const { subscribers, onReadinessChange, metrics, clock } = base;
+  const {
+    config,
+    instance,
+    trust,
+    records,
+    eventLog,
+    database,
+    membership,
+    staleness,
+    metrics,
+    subscribers,
+    onReadinessChange,
+    runtime,
+  } = base;
+  const { clock } = runtime;
   const { tls, signing } = trust;
   const hasSigningToken = config.jwt_signing_token !== undefined;
   const credentials = () =>
@@ -53,6 +66,7 @@ export function createStatus(
     isStopping() ? { ready: false, why: 'stopping' } : readinessOf(problems());
   const logStatus = () => ({ ...eventLog.status, subscribers: subscribers() });
   const overview = new Overview({
+    ...runtime,
     about: { site: config.site, provisioner: instance, version: productVersion(), startedAt: clock.now() },
     bounds: {
       workers: config.workers,
@@ -61,7 +75,7 @@ export function createStatus(
       helperSlots: config.helper_concurrency,
       helperTimeoutMs: config.helper_timeout,
     },
-    fleet,
+    scheduler,
     records,
     freshness: staleness,
     confirmations,
@@ -77,10 +91,9 @@ export function createStatus(
     log: logStatus,
     credentials,
     problems,
-    clock,
   });
   registerGauges(metrics, {
-    fleet: () => fleet.status,
+    scheduler: () => scheduler.status,
     paused: () => pause.record !== undefined,
     discoveriesConnected: () => sightings.connected,
     eventLog: logStatus,

@@ -1,7 +1,7 @@
 // Builds the operator's commands for nodes and names.
 
 import { systemLookup } from '../../../../shared/net/lookup.js';
-import type { Fleet } from '../../cycle/queue/scheduler.js';
+import type { Scheduler } from '../../cycle/queue/scheduler.js';
 import { Adoption } from '../../identity/bindings/adoption.js';
 import { BindingCommands } from '../../identity/bindings/commands.js';
 import { EphemeralNames } from '../../identity/bindings/ephemeral-names.js';
@@ -18,19 +18,20 @@ export function createControl(
   base: Base,
   network: Network,
   runs: Runs,
-  fleet: Fleet,
+  scheduler: Scheduler,
   overview: Overview,
 ): OperatorControl {
-  const { config, records, events, clock, random } = base;
+  const { config, records, runtime } = base;
+  const { clock } = runtime;
   const { tokens, enrolment } = base.trust;
   const { dial, firstContact, networks, timeouts, nodeKeys } = network;
   const { fences, helper, inputs } = runs;
   return new OperatorControl({
+    ...runtime,
     ...timeouts,
-    operatorRequests: fleet.requests,
-    hostReader: fleet.hostReader,
+    operatorRequests: scheduler.requests,
+    hostReader: scheduler.hostReader,
     records,
-    events,
     getHost: (identity) => overview.hosts.of(identity)?.host,
     dial,
     firstContact,
@@ -39,8 +40,6 @@ export function createControl(
     lookup: systemLookup,
     tokens,
     fences,
-    clock,
-    random,
     dryRuns: {
       helper,
       budget: new ByteBudget(),
@@ -63,10 +62,10 @@ export function createControl(
 
 /** Builds the operator's commands for names, and the adoption of configured nodes. */
 export function createBindingWork(
-  { trust, records, keyedStore, events, clock, random, log }: Base,
+  { trust, keyedStore, records, runtime, runsRuntime }: Base,
   { nodeKeys, dial, timeouts, refusals }: Network,
   { fences, confirmations, deliveries }: Runs,
-  fleet: Fleet,
+  scheduler: Scheduler,
   isPaused: () => boolean,
 ): {
   readonly adoption: Adoption;
@@ -75,6 +74,7 @@ export function createBindingWork(
 } {
   const { mode, bindings, enroller, enrolmentSwitch, keyRefusals, publisher } = nodeKeys;
   const calls = {
+    ...runtime,
     ...timeouts,
     bindings,
     enroller,
@@ -82,18 +82,18 @@ export function createBindingWork(
     dial,
     tokens: trust.tokens,
     fences,
-    clock,
-    random,
   };
-  const adoption = new Adoption({ ...calls, deliveries, isPaused, log });
+  const adoption = new Adoption({ ...calls, deliveries, isPaused });
   const readmission = new Readmission({
     ...calls,
+    ...runsRuntime,
     store: keyedStore,
-    trust: { enrolment: trust.enrolment, tokens: trust.tokens, clock },
+    trust: { enrolment: trust.enrolment, tokens: trust.tokens, clock: runtime.clock },
     keyRefusals,
     isEnrolling: () => mode !== 'off' && !isPaused() && !enrolmentSwitch.isClosed,
   });
   const bindingCommands = new BindingCommands({
+    ...runtime,
     mode,
     tokenRevocations: trust.tokenRevocations,
     bindings,
@@ -102,28 +102,27 @@ export function createBindingWork(
     refusals,
     publisher,
     adoption,
-    fleet,
+    scheduler,
     confirmations,
     records,
     deliveries,
-    events,
-    clock,
   });
   return { adoption, readmission, bindingCommands };
 }
 
 export function createEphemeralNames(
-  { records, recordedEvents, membership, database, staleness, events, clock, log }: Base,
+  { records, database, membership, staleness, logId, runsRuntime }: Base,
   { nodeKeys, sightings, refusals }: Network,
   { deliveries }: Runs,
-  fleet: Fleet,
+  scheduler: Scheduler,
   isPaused: () => boolean,
 ): EphemeralNames {
   return new EphemeralNames({
+    ...runsRuntime,
     bindings: nodeKeys.bindings,
     records,
     deliveries,
-    hasHost: (identity) => fleet.hostReader.get(identity) !== undefined,
+    hasHost: (identity) => scheduler.hostReader.get(identity) !== undefined,
     watches: () => sightings.statuses,
     isServing: () =>
       !isPaused() &&
@@ -132,9 +131,6 @@ export function createEphemeralNames(
       database?.outage === undefined,
     listRefusals: (query) => refusals.list(query),
     sightingIntervalMs: () => staleness.intervalMs,
-    logId: () => recordedEvents.position().logId,
-    events,
-    clock,
-    log,
+    logId,
   });
 }

@@ -20,12 +20,13 @@ export interface Planners {
 }
 
 export function createPlanners(
-  { config, trust, keyedStore, profiles, records, recordedEvents, planPeers, clock }: Base,
+  { config, trust, profiles, keyedStore, records, planPeers, logId, runtime }: Base,
   { nodeKeys }: Network,
   { deliveries, helper, siteHelper, inputs }: Runs,
   nodes: NodeSelector,
   site: SiteWatch,
 ): Planners {
+  const { clock } = runtime;
   const release = productVersion();
   const basisOptions: BasisOptions = {
     settings: () => [release, assessedSettings(config, trust)],
@@ -33,7 +34,7 @@ export function createPlanners(
     issuer: trust.enrolment.issuer,
     deliveries,
     bindingOf: (identity) => nodeKeys.bindings.get(identity),
-    logId: () => recordedEvents.position().logId,
+    logId,
   };
   const basis = new BasisSource(basisOptions);
   const options: PlannerOptions = {
@@ -50,7 +51,7 @@ export function createPlanners(
     basis,
     peers: planPeers,
     recordOf: records.get,
-    clock,
+    clock: runtime.clock,
   };
   const pacer = new CandidatePacer(clock);
   const plannerFor: Planners['plannerFor'] = (set, candidate) =>

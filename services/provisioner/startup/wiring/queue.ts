@@ -1,19 +1,19 @@
-// Builds the fleet and its inputs: the intake, the pause and, in a cluster, the work on partitions.
+// Builds the scheduler and its inputs: the intake, the pause and, in a cluster, the work on partitions.
 
 import { Fitness } from '../../cluster/fitness.js';
-import { FleetWork } from '../../cluster/partition-work.js';
+import { PartitionWork } from '../../cluster/partition-work.js';
 import { FailureMasker } from '../../cycle/intake/failure-masker.js';
 import { Intake, type IntakeOptions } from '../../cycle/intake/intake.js';
 import { Reports } from '../../cycle/intake/reports.js';
 import { OperatorPause } from '../../cycle/queue/pause.js';
-import { Fleet } from '../../cycle/queue/scheduler.js';
+import { Scheduler } from '../../cycle/queue/scheduler.js';
 import { createIncumbentCheck } from '../../cycle/run/probe.js';
 import { createRunner } from '../../cycle/run/runner.js';
 import type { Readmission } from '../../identity/bindings/readmission.js';
 import { needsProof } from '../../model/binding.js';
 import { partitionOf } from '../../model/partition.js';
 import { isOwnRunId } from '../../model/run-id.js';
-import { leftFleet } from '../../state/records/changes.js';
+import { released } from '../../state/records/changes.js';
 import { markReturns } from '../../state/records/mark-returns.js';
 import { BackoffRetries } from '../../updates/changes/backoff-retries.js';
 import type { Updater } from '../../updates/updater.js';
@@ -21,23 +21,24 @@ import type { Base, Later } from './base.js';
 import type { Runs } from './run.js';
 import type { Network } from './transport.js';
 
-export function createFleet(
+export function createScheduler(
   base: Base,
   { idleStreams }: Network,
   { breaker, runner }: Runs,
   later: Later,
-): Fleet {
-  const { config, staleness, records, events, membership, database, clock, random, log } = base;
+): Scheduler {
+  const { config, records, database, membership, staleness, runtime } = base;
   database?.onOutageChange(() => {
-    if (database.outage === undefined) later().fleet.leaseChanged();
+    if (database.outage === undefined) later().scheduler.leaseChanged();
   });
-  base.profiles?.onChange(() => later().fleet.profilesChanged());
+  base.profiles?.onChange(() => later().scheduler.profilesChanged());
   const retries = new BackoffRetries({
     recordOf: records.get,
     planner: () => later().planner,
     revision: () => base.profiles?.current.revision ?? '',
   });
-  return new Fleet({
+  return new Scheduler({
+    ...runtime,
     workers: config.workers,
     queueLimit: config.queue_limit,
     holdMs: config.hold,
@@ -51,24 +52,23 @@ export function createFleet(
     hasLease: () => (later().work?.mayStartRuns ?? true) && database?.outage === undefined,
     isAssigned: (identity) => membership?.isAssigned(partitionOf(identity)) ?? true,
     onRelease: (host, cause) => {
-      records.update(host.identity, (record) => leftFleet(record, host));
+      records.update(host.identity, (record) => released(record, host));
       if (cause === 'OPERATOR') idleStreams.needed(host.node);
     },
-    sink: markReturns(events, records, log, clock),
-    clock,
-    random,
+    events: markReturns(runtime, records),
   });
 }
 
 export function createIntake(
-  { records, recordedEvents, profiles, events, clock, log }: Base,
+  { profiles, records, recordedEvents, logId, runtime, runsRuntime }: Base,
   { dial, timeouts, idleStreams, nodeKeys }: Network,
   { confirmations, deliveries, owns }: Runs,
-  fleet: Fleet,
+  scheduler: Scheduler,
   readmission: Readmission,
   followers: NonNullable<IntakeOptions['followers']>,
-): { readonly reports: Reports; readonly intake: FailureMasker } {
+): FailureMasker {
   const reports = new Reports({
+    ...runtime,
     confirmations,
     recordOf: records.get,
     updateRecord: (identity, change) => records.update(identity, change),
@@ -77,14 +77,12 @@ export function createIntake(
       return needsProof(binding, identity, nodeKeys) ? undefined : binding;
     },
     findLoggedRun: (identity, runId) => recordedEvents.findRun(identity, runId),
-    isOwnRun: (identity, runId) => isOwnRunId(recordedEvents.position().logId, identity, runId),
+    isOwnRun: (identity, runId) => isOwnRunId(logId(), identity, runId),
     owns,
-    events,
-    clock,
-    log,
   });
   const intake = new Intake({
-    fleet,
+    ...runsRuntime,
+    scheduler,
     reports,
     records,
     idleStreams,
@@ -92,42 +90,36 @@ export function createIntake(
     gate: nodeKeys.gate,
     readmission,
     followers,
-    events,
-    clock,
-    log,
   });
-  const masker = new FailureMasker({
+  return new FailureMasker({
+    ...runsRuntime,
     intake,
     recordOf: records.get,
     secretsOf: deliveries.isEnabled
       ? (record, runId) => deliveries.secretsOf(record, runId, profiles?.current)
       : undefined,
     owns,
-    clock,
-    log,
   });
-  return { reports, intake: masker };
 }
 
 export function createPause(
-  { pauseStore, events, clock }: Base,
+  { pauseStore, runtime }: Base,
   { sightings }: Network,
-  fleet: Fleet,
+  scheduler: Scheduler,
   updater: Updater,
 ): OperatorPause {
   return new OperatorPause({
+    ...runtime,
     store: pauseStore,
     paused: () => {
-      fleet.pause();
+      scheduler.pause();
       updater.pause();
     },
     resumed: () => {
-      fleet.resume();
+      scheduler.resume();
       // Admit the nodes that were ignored during the pause without waiting for the next cycle.
       void sightings.discover();
     },
-    sink: events,
-    clock,
   });
 }
 
@@ -137,28 +129,29 @@ export function createWork(
   { sightings, nodeKeys }: Network,
   { confirmations, breaker }: Runs,
   parts: {
-    readonly fleet: Fleet;
+    readonly scheduler: Scheduler;
     readonly intake: FailureMasker;
     readonly updater: Updater;
     readonly pause: OperatorPause;
     readonly restore: (partitions: readonly number[]) => Promise<void>;
   },
-): FleetWork | undefined {
-  const { membership, records, recordedEvents, eventLog, staleness, onReadinessChange, clock } = base;
-  const { fleet, intake, updater, pause, restore } = parts;
+): PartitionWork | undefined {
+  const { records, recordedEvents, eventLog, membership, staleness, onReadinessChange, runtime } = base;
+  const { scheduler, intake, updater, pause, restore } = parts;
   if (membership === undefined) return undefined;
   const { tls, signing } = base.trust;
-  const fitness = new Fitness({ sightings, breaker, certificate: tls?.files, signer: signing, clock });
-  return new FleetWork({
+  const fitness = new Fitness({ ...runtime, sightings, breaker, certificate: tls?.files, signer: signing });
+  return new PartitionWork({
+    ...runtime,
     membership,
-    fleet,
+    scheduler,
     intake,
     confirmations,
     updater,
     staleness,
     state: {
       restore,
-      flush: () => recordedEvents.committed().then(() => records.flushForHandover()),
+      flush: () => recordedEvents.committed().then(() => records.flush()),
       forget: (partitions) => {
         records.forget(partitions);
         nodeKeys.bindings.forget(partitions);
@@ -171,6 +164,5 @@ export function createWork(
     canWork: () => fitness.canWork(),
     refreshPause: () => pause.refresh(),
     onLeaseChange: onReadinessChange,
-    clock,
   });
 }

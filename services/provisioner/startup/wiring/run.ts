@@ -34,40 +34,48 @@ export interface Runs {
 
 /** Builds the components that provisioning runs and updates share. */
 export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, later: Later): Runs {
-  const { config, overrides, env, staleness, events, meters, membership, clock, random, log } = base;
-  const { keyedStore, records } = base;
+  const {
+    config,
+    overrides,
+    env,
+    keyedStore,
+    records,
+    membership,
+    staleness,
+    meters,
+    logId,
+    runtime,
+    runsRuntime,
+  } = base;
+  const { clock } = runtime;
   const { tokens, enrolment } = base.trust;
   const fences = new Fences(clock);
   const owns = (identity: Identity) => later().work?.isCurrent(identity) ?? true;
   const resultTimeoutMs = () =>
     config.confirm_timeout ?? confirmTimeoutMs(staleness.intervalMs, config.restart_splay);
   const confirmations = new Confirmations({
-    clock,
-    events,
-    pollConfirmation: createConfirmationPoller({ ...timeouts, dial, tokens, clock, random }),
+    ...runtime,
+    pollConfirmation: createConfirmationPoller({ ...runtime, ...timeouts, dial, tokens }),
     timeoutMs: resultTimeoutMs,
     owns,
   });
-  const logId = () => base.recordedEvents.position().logId;
   const targetChecks = new TargetChecks({
+    ...runsRuntime,
     ...timeouts,
     records,
     logId,
     dial,
     tokens,
     fences,
-    clock,
-    random,
   });
   const helperOptions: SiteHelperOptions | undefined = config.helper && {
+    ...runtime,
     command: config.helper,
     mode: config.helper_mode,
     timeoutMs: config.helper_timeout,
     concurrency: config.helper_concurrency,
     filesEnabled: config.features.files,
     env,
-    clock,
-    log,
     observe: (observation) => meters.helperRan(observation),
   };
   const siteHelper =
@@ -76,11 +84,12 @@ export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, la
       ? new SiteHelper(helperOptions, {}, overrides.helperRunner)
       : createHelper(helperOptions));
   const labelsOf = (identity: Identity) => records.get(identity)?.labels ?? {};
-  const helper = new ProfileHelper({ profiles: base.profiles, helper: siteHelper, labelsOf, clock });
+  const helper = new ProfileHelper({ ...runtime, profiles: base.profiles, helper: siteHelper, labelsOf });
   const inputs = new LastInputs();
-  const breaker = new Breaker({ limit: config.helper_breaker, clock, random, sink: events });
-  const deliveries = new StoredDeliveries({ config, keyedStore, records, clock, log });
+  const breaker = new Breaker({ ...runtime, limit: config.helper_breaker });
+  const deliveries = new StoredDeliveries({ ...runtime, config, keyedStore, records });
   const runner: RunnerDependencies = {
+    ...runtime,
     settings: {
       ...timeouts,
       runTimeoutMs: config.run_timeout,
@@ -105,7 +114,6 @@ export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, la
       const record = records.get(identity);
       return record && lastDeliveredRun(record);
     },
-    profilesRevision: () => base.profiles?.current.revision,
     bindings: nodeKeys.enroller,
     enrolment,
     tokens,
@@ -114,10 +122,6 @@ export function createRuns(base: Base, { dial, timeouts, nodeKeys }: Network, la
     hasLease: () => membership?.hasLease ?? true,
     newNonce: () => randomBytes(32),
     intervalMs: () => staleness.intervalMs,
-    events,
-    clock,
-    random,
-    log,
   };
   return {
     fences,

@@ -35,12 +35,23 @@ export interface Network {
 
 /** Builds the connections without opening them. `onEvent` receives discovery's events. */
 export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEvent) => void): Network {
-  const { config, overrides, instance, trust, staleness, meters, metrics, clock, random, log } = base;
-  const { events, copyGuard, onReadinessChange } = base;
+  const {
+    config,
+    overrides,
+    instance,
+    trust,
+    copyGuard,
+    staleness,
+    meters,
+    metrics,
+    onReadinessChange,
+    runtime,
+  } = base;
+  const { clock } = runtime;
   const credentials = discoveryCredentials(trust, clock);
   const watches = () => sightings.statuses;
   const refusals = new SiteRefusals({
-    clock,
+    ...runtime,
     metrics,
     credentials: discoveryCredentials(trust, clock),
     watches,
@@ -48,6 +59,7 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
     tokenRevocations: trust.tokenRevocations,
   });
   const nodeKeys = new NodeKeys({
+    ...runtime,
     mode: config.node_keys,
     closesEmptyStore: config.empty_store === 'closed',
     tpms: trust.tpms,
@@ -57,19 +69,17 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
     maxCount: config.records.max_count,
     membership: base.membership,
     eventLog: base.recordedEvents,
-    trust: { enrolment: trust.enrolment, tokens: trust.tokens, clock },
+    trust: { enrolment: trust.enrolment, tokens: trust.tokens, clock: runtime.clock },
     recordOf: base.records.get,
     onClaim: (identity, ephemeralMs) =>
       base.records.update(identity, (record) =>
         record.ephemeralMs === ephemeralMs ? undefined : { ephemeralMs },
       ),
     refusals,
-    events,
     metrics,
-    clock,
-    log,
   });
   const sightings: Sightings = new Sightings({
+    ...runtime,
     bindings: nodeKeys.publisher,
     copyGuard,
     discoveries: config.discovery,
@@ -78,30 +88,26 @@ export function createNetwork(base: Base, later: Later, onEvent: (event: NodeEve
       overrides.connectDiscovery ?? ((address, name) => new DiscoveryClient(address, credentials, name)),
     lookup: overrides.lookupDiscovery ?? (overrides.connectDiscovery ? undefined : systemLookup),
     listener: watchListener({
+      ...runtime,
       onEvent,
       enrolmentSwitch: nodeKeys.enrolmentSwitch,
       onReadinessChange,
       meters,
       staleness,
-      clock,
-      log,
     }),
-    clock,
-    random,
-    log,
   });
   const tunnels = new Tunnels({
+    ...runtime,
     instances: () => (copyGuard?.isCleared === false ? [] : watches()),
     credentials: discoveryCredentials(trust, clock),
     // Shorter than the timeout, so that the error names the cause.
     reconnectWaitMs: config.identify_timeout * 0.75,
-    clock,
   });
   const idleStreams = new IdleStreams({
+    ...runtime,
     tunnels,
-    hostOf: (identity) => later().fleet.hostReader.get(identity),
+    hostOf: (identity) => later().scheduler.hostReader.get(identity),
     intervalMs: () => staleness.intervalMs,
-    clock,
   });
   const networks = config.node_networks.map(parseCidr);
   const dialing: DialerOptions = {

@@ -3,8 +3,6 @@
 import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { PresenceProbe } from '../../cycle/node-client/presence.js';
-import type { UpdateChecks } from '../../cycle/run/run-context.js';
-import { createUpdateRunner } from '../../cycle/run/runner.js';
 import type { RenewalSite } from '../../model/renewal-cause.js';
 import { SiteWatch } from '../../monitoring/diagnosis/site-watch.js';
 import { SelectionError } from '../../monitoring/selection/selector.js';
@@ -18,10 +16,10 @@ import type { Planner } from '../../updates/plan/planner.js';
 import type { RolloutSite } from '../../updates/rollouts/context.js';
 import { LateFailures } from '../../updates/rollouts/late-failures.js';
 import { PendingUpdates } from '../../updates/rollouts/pending-updates.js';
-import { RolloutStore } from '../../updates/rollouts/rollout-store.js';
 import { CaApproval } from '../../updates/site-ca/ca-approval.js';
 import { readApprovalFiles } from '../../updates/site-ca/ca-approval-files.js';
 import { CaDistribution } from '../../updates/site-ca/distribution.js';
+import { createUpdateRunner } from '../../updates/steps/sequences.js';
 import { Updater } from '../../updates/updater.js';
 import type { Base, Later } from './base.js';
 import type { Planners } from './plan.js';
@@ -45,57 +43,54 @@ export function createUpdater(
   },
   isPaused: () => boolean,
 ): Updater {
-  const rollouts = new RolloutStore(base.keyedStore);
-  const updateChecks: UpdateChecks = {
-    mayBegin: (id, identity) => rollouts.mayBegin(id, identity, logIdOf(base)),
-    recheckHelper: (record, fingerprint) => recheckHelper(planner.evaluator, base.clock, record, fingerprint),
-    isEnrolmentOpen: () => nodeKeys.enrolmentSwitch.allows(),
-  };
+  const { rollouts, runtime, runsRuntime } = base;
   const renewalSite = (): RenewalSite => ({
     approvedCas: caApproval.current,
     isEnrolmentClosed: nodeKeys.enrolmentSwitch.isClosed,
     endsWithCa: (credential) => runs.runner.enrolment.issuer?.endsWithCa(credential) ?? false,
   });
+  const startRun = createUpdateRunner({
+    ...runs.runner,
+    deliveries: runs.deliveries,
+    mayBegin: (id, identity) => rollouts.mayBegin(id, identity, base.logId()),
+    recheckHelper: (record, fingerprint) =>
+      recheckHelper(planner.evaluator, runtime.clock, record, fingerprint),
+    isEnrolmentOpen: () => nodeKeys.enrolmentSwitch.allows(),
+    profilesRevision: () => base.profiles?.current.revision,
+    renewalSite,
+  });
   const acknowledger = new Acknowledger({
+    ...runsRuntime,
     records: base.records,
-    events: base.recordedEvents,
+    eventLog: base.recordedEvents,
     sightings,
     loadAbsent: async () => (await pending.load()).missedUpdates,
     renewalSite,
     owns: runs.owns,
-    clock: base.clock,
-    log: base.log,
   });
   return new Updater({
+    ...runtime,
     acknowledger,
     records: base.records,
     tracker,
     renewalSite,
     sightings,
     reconnectTimeoutMs: base.config.reconnect_timeout,
-    lateFailures: new LateFailures(rollouts, base.log),
+    lateFailures: new LateFailures(rollouts, runtime.log),
     owns: runs.owns,
-    startRun: createUpdateRunner({ ...runs.runner, updateChecks, renewalSite }),
+    startRun,
     profilesLoadedAt: () => base.profiles?.status.loadedAt ?? 0,
     receivesReports: () => sightings.connected > 0,
     bindingOf: (identity) => nodeKeys.bindings.get(identity),
     confirmTimeoutMs: runs.resultTimeoutMs,
     concurrency: Math.ceil(base.config.workers / 2),
     isPaused,
-    events: base.events,
-    clock: base.clock,
-    random: base.random,
-    log: base.log,
   });
-}
-
-function logIdOf({ recordedEvents }: Base): string {
-  return recordedEvents.position().logId;
 }
 
 /** Returns the access to the nodes' records that rollouts and content results share. */
 function recordAccess(
-  { records, profiles }: Base,
+  { profiles, records }: Base,
   later: Later,
 ): Pick<RolloutSite, 'records' | 'ownRecord' | 'isGone' | 'revision'> {
   return {
@@ -117,18 +112,17 @@ async function storedRecords(
   try {
     await later().nodes.beginSnapshot();
   } catch (error) {
-    if (!(error instanceof SelectionError)) return { reason: 'NOT_READY', message: messageOf(error) };
-    // A member before 0.5.0 cannot be asked to write its records.
-    if (error.reason !== 'MEMBER_TOO_OLD') return { reason: 'NO_OWNER', message: error.message };
+    return { reason: error instanceof SelectionError ? 'NO_OWNER' : 'NOT_READY', message: messageOf(error) };
   }
   return await records.list({ identities }, '', identities.length);
 }
 
 export function createContentResults(base: Base, later: Later): ContentResults {
+  const { rollouts } = base;
   return new ContentResults({
     ...recordAccess(base, later),
     store: base.keyedStore,
-    rollouts: new RolloutStore(base.keyedStore),
+    rollouts,
     planner: () => later().planner,
   });
 }
@@ -140,62 +134,58 @@ export function createRolloutSite(
   results: ContentResults,
   later: Later,
 ): RolloutSite & { readonly presence: PresenceProbe } {
-  const { config, records, clock } = base;
+  const { config, records, rollouts, runtime } = base;
   return {
     ...recordAccess(base, later),
     storedRecords: (identities) => storedRecords(base, later, identities),
-    store: new RolloutStore(base.keyedStore),
+    store: rollouts,
     noteMissed: (identity, missedUpdate) => records.update(identity as Identity, () => ({ missedUpdate })),
     noteFailure: (identity, runId) => results.noteUpdate(identity, runId),
-    presence: new PresenceProbe({ ...timeouts, dial, tunnels, clock }),
+    presence: new PresenceProbe({ ...runtime, ...timeouts, dial, tunnels }),
     evaluator: planner.evaluator,
-    storeId: () => logIdOf(base),
+    storeId: base.logId,
     catchUpMs: config.update_catch_up,
-    events: base.events,
-    clock,
+    events: runtime.events,
+    clock: runtime.clock,
   };
 }
 
 export function createTracking(
-  { overrides, profiles, records, recordedEvents, events, clock, log }: Base,
+  { overrides, profiles, records, logId, runsRuntime }: Base,
   { dial, timeouts }: Network,
   { deliveries, owns }: Runs,
   { planner, basis }: Planners,
   onChange: (identity: Identity) => void,
-): { readonly tracker: InstallationTracker; readonly inspector: Inspector; readonly assessor: Assessor } {
-  const logId = () => recordedEvents.position().logId;
-  const inspector = new Inspector({ ...timeouts, dial, deliveries, clock, log });
+): { readonly tracker: InstallationTracker; readonly assessor: Assessor } {
+  const inspector = new Inspector({ ...runsRuntime, ...timeouts, dial, deliveries });
   const assessor = new Assessor({
+    ...runsRuntime,
     records,
     evaluator: planner.evaluator,
     basis,
     profiles,
     onChange,
     pollIntervalMs: overrides.assessmentPollMs,
-    clock,
-    log,
   });
   const tracker = new InstallationTracker({
+    ...runsRuntime,
     records,
     deliveries,
     inspector,
     assessor,
     logId,
     owns,
-    events,
-    clock,
-    log,
   });
-  return { tracker, inspector, assessor };
+  return { tracker, assessor };
 }
 
 export function createPendingUpdates(base: Base): PendingUpdates {
-  const { config, keyedStore, clock } = base;
+  const { config, rollouts, runtime } = base;
   return new PendingUpdates({
-    store: new RolloutStore(keyedStore),
-    storeId: () => logIdOf(base),
+    ...runtime,
+    store: rollouts,
+    storeId: base.logId,
     catchUpMs: config.update_catch_up,
-    clock,
   });
 }
 
@@ -208,8 +198,9 @@ export function createSiteWatch(
   assessor: () => Assessor,
   onChange: (identity: Identity) => void,
 ): SiteWatch {
-  const { config, profiles, clock } = base;
+  const { config, profiles, runtime } = base;
   return new SiteWatch({
+    ...runtime,
     listRefusals: (query) => refusals.list(query),
     ownRefusals: () => refusals.own.list({ identity: '', limit: Number.POSITIVE_INFINITY }).refusals,
     assessor,
@@ -228,21 +219,32 @@ export function createSiteWatch(
     lacksRevision: () => profiles?.current.whyNone !== undefined,
     areProfilesInvalid: () => Boolean(profiles?.status.problem),
     isPaused,
-    logId: () => logIdOf(base),
-    clock,
+    logId: base.logId,
   });
 }
 
-export function createCaApproval({ config, keyedStore: store, trust, overrides, clock }: Base): CaApproval {
+export function createCaApproval({
+  config,
+  overrides,
+  trust,
+  runsRuntime,
+  keyedStore: store,
+}: Base): CaApproval {
   const { issuer } = trust.enrolment;
   const readCopies = () => readApprovalFiles(config.certificates);
-  return new CaApproval({ store, issuer, readCopies, pollIntervalMs: overrides.assessmentPollMs, clock });
+  return new CaApproval({
+    ...runsRuntime,
+    store,
+    issuer,
+    readCopies,
+    pollIntervalMs: overrides.assessmentPollMs,
+  });
 }
 
 export function createCaDistribution(base: Base, network: Network, isPaused: () => boolean): CaDistribution {
-  const { trust, clock, random, log } = base;
+  const { trust, runtime } = base;
   const { dial, timeouts } = network;
   const { bindings } = network.nodeKeys;
   const recordOf = base.records.get;
-  return new CaDistribution({ ...timeouts, trust, bindings, recordOf, dial, isPaused, clock, random, log });
+  return new CaDistribution({ ...runtime, ...timeouts, trust, bindings, recordOf, dial, isPaused });
 }

@@ -44,7 +44,16 @@ async function start({
   const logged = new RecordingSink();
   const lease = { isValid: true };
   events.add(records);
-  events.add(new Announcer({ records, owns: () => lease.isValid, events, eventLog: logged, clock }));
+  events.add(
+    new Announcer({
+      signal: new AbortController().signal,
+      records,
+      owns: () => lease.isValid,
+      events,
+      eventLog: logged,
+      clock,
+    }),
+  );
   await records.restore(allPartitions);
   const sight = (change: Partial<NodeRecord>, name = 'a') => records.upsert(identity(name), () => change);
   return { clock, store, records, events, logged, lease, sight };

@@ -1,23 +1,23 @@
 // Makes every change of a node's summary reach the event log: with the event that caused it, or else as a rate-limited
 // event of its own.
 
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import type { Timer } from '../../../../shared/async/clock.js';
 import { TtlCache } from '../../../../shared/async/ttl-cache.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
 import { latestAddressOf, type NodeRecord } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import { isForgotten, isRecorded } from './apply-event.js';
 import type { NodeRecords } from './node-records.js';
 import { formerAddressOf, summaryOf } from './summary.js';
 
-export interface AnnouncerOptions {
+export interface AnnouncerOptions extends Pick<Runtime, 'clock' | 'signal'> {
   readonly records: Pick<NodeRecords, 'get' | 'holds' | 'setListener' | 'markAnnounced'>;
   /** In a cluster, returns false while another member may have a newer record. */
   readonly owns: (identity: Identity) => boolean;
   /** All sinks, including this one. */
   readonly events: EventSink;
   readonly eventLog: EventSink;
-  readonly clock: Clock;
 }
 
 /** A change waits at least this long, because an event that carries it often follows. */
@@ -33,7 +33,6 @@ export class Announcer implements EventSink {
   readonly #waiting = new Map<Identity, number>();
   readonly #throttled: TtlCache<Identity, { readonly intervalMs: number; readonly until: number }>;
   #timer: Timer | undefined;
-  #isClosed = false;
 
   constructor(options: AnnouncerOptions) {
     this.#options = options;
@@ -46,18 +45,16 @@ export class Announcer implements EventSink {
       // A deletion cannot wait, because no record is left to keep it for the next process.
       deleted: (identity) => options.events.publish({ type: 'NODE_CHANGED', identity }),
     });
+    // The records keep the changes that still wait, for the next process.
+    options.signal.addEventListener('abort', () => {
+      this.#timer?.cancel();
+      this.#throttled.stopPurging();
+    });
   }
 
   /** Passes an event on to the log. The records must have applied it. */
   publish(event: ProvisioningEvent): void {
     this.#options.eventLog.publish(this.#withSummary(event));
-  }
-
-  /** The records keep the changes that still wait, for the next process. */
-  close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
-    this.#throttled.stopPurging();
   }
 
   #withSummary(event: ProvisioningEvent): ProvisioningEvent {
@@ -88,7 +85,7 @@ export class Announcer implements EventSink {
   }
 
   #schedule(): void {
-    if (this.#timer !== undefined || this.#isClosed || this.#waiting.size === 0) return;
+    if (this.#timer !== undefined || this.#options.signal.aborted || this.#waiting.size === 0) return;
     this.#timer = this.#options.clock.setTimer(tickMs, () => {
       this.#timer = undefined;
       this.#announceDue();

@@ -2,9 +2,9 @@
 // crash, because the node's next check-in repeats it.
 
 import { type Credential, credentialId } from '../../../../shared/model/installation.js';
+import { firstExpiry } from '../../model/compat/older-agents.js';
 import { type DeliveryMatch, installedCertificates } from '../../model/delivery-match.js';
 import { installedRun, type NodeRecord, type RecordedInstallation } from '../../model/node-record.js';
-import { firstExpiry } from '../../model/older-agents.js';
 import type { Change } from './record-change.js';
 
 export function installed(

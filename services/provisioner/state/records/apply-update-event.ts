@@ -5,6 +5,7 @@ import type { RunId } from '../../../../shared/model/identity.js';
 import { credentialId } from '../../../../shared/model/installation.js';
 import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import { keepEnds } from '../../../../shared/text.js';
+import { countRejections } from '../../model/compat/older-agents.js';
 import type { EventOf } from '../../model/event.js';
 import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.js';
 import { isRenewable } from '../../model/node-condition.js';
@@ -17,7 +18,6 @@ import {
   type RenewalFailure,
   type WaitingRenewal,
 } from '../../model/node-record.js';
-import { countRejections } from '../../model/older-agents.js';
 import { fellBack } from './apply-agent-upgrade.js';
 import { maxMessageLength } from './apply-to-run.js';
 import type { Change } from './record-change.js';

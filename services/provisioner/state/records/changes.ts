@@ -17,7 +17,7 @@ const limits = { labels: 16, name: 63, value: 255, version: 255 } as const;
 /** Room for two of a node's lists: the confirmed one and a later one. */
 const maxServiceProblems = 2 * maxUnstoppedServices;
 
-/** Stores the address, certificate, version and labels of a sighting that the fleet has accepted. */
+/** Stores the address, certificate, version and labels of a sighting that the scheduler has accepted. */
 export function sighted(record: NodeRecord, node: SightedNode): Change {
   const { address, latestAddress, bootId, certificateSha256, source, discovery, reported } = node;
   const { version, labels } = reported ?? record;
@@ -52,7 +52,7 @@ export function sightedUnlessRestarted(record: NodeRecord, node: SightedNode): C
   return hasRestarted ? undefined : sighted(record, node);
 }
 
-/** Lists a new node as waiting if a pause or a full queue keeps the fleet from admitting it. */
+/** Lists a new node as waiting if a pause or a full queue keeps the scheduler from admitting it. */
 export function notAdmitted(record: NodeRecord, node: SightedNode): Change {
   if (hasHistory(record)) return undefined;
   if (record.state === 'WAITING') return sighted(record, node);
@@ -119,8 +119,8 @@ export function targetChecked(record: NodeRecord, serviceProblems: ServiceProble
   };
 }
 
-/** Stores the details of a host that the fleet is about to release. */
-export function leftFleet(
+/** Stores the details of a host that the scheduler is about to release. */
+export function released(
   record: NodeRecord,
   host: { readonly version: string; readonly admittedAt: number; readonly lastSightedAt: number },
 ): Change {

@@ -1,18 +1,15 @@
 // Marks a node's return to provisioning mode as requested by an operator, or as unexpected.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { EventSink } from '../../model/event.js';
 import { returnRequester } from '../../model/node-past.js';
+import type { Runtime } from '../../model/runtime.js';
 import { isUnexpectedReturn } from './apply-event.js';
 import type { NodeRecords } from './node-records.js';
 
-/** Returns a sink that marks HOST_QUEUED events, logs unexpected returns, and passes all events on to `next`. */
+/** Returns a sink that marks HOST_QUEUED events, logs unexpected returns, and passes all events on. */
 export function markReturns(
-  next: EventSink,
+  { events: next, log, clock }: Pick<Runtime, 'events' | 'log' | 'clock'>,
   records: Pick<NodeRecords, 'get'>,
-  log: Pick<Logger, 'warn'>,
-  clock: Pick<Clock, 'now'>,
 ): EventSink {
   return {
     publish: (event) => {

@@ -223,7 +223,7 @@ it("does not overwrite another owner's record if the store recovers before the l
 it('postpones a write if the lease lapses while its events are being committed', async () => {
   const { clock, store, events, start } = setUp();
   const hasLease = vi.fn(() => true);
-  const log = { error: vi.fn(), warn: vi.fn(), info: vi.fn() };
+  const log = { ...silentLogger(), error: vi.fn(), warn: vi.fn(), info: vi.fn() };
   const { records, publish } = await start({ clock, log, isShared: true, hasLease });
   vi.spyOn(events, 'committed').mockImplementationOnce(async () => {
     hasLease.mockReturnValue(false);
@@ -271,7 +271,7 @@ it.each(['has lost its lease', 'has lost the partition', 'owns the partition aga
   async (state) => {
     const { store, start } = setUp();
     const hasLease = vi.fn(() => true);
-    const log = { error: vi.fn(), warn: vi.fn(), info: vi.fn() };
+    const log = { ...silentLogger(), error: vi.fn(), warn: vi.fn(), info: vi.fn() };
     const cutOff = await start({ log, isShared: true, hasLease });
     let regained: Promise<unknown> | undefined;
     cutOff.publish(a.HOST_QUEUED);
@@ -324,7 +324,7 @@ it('leaves out a partition that is lost while it is being restored', async () =>
 
 it('neither writes nor logs an error if it is closed after its member has left', async () => {
   const { store, start } = setUp();
-  const log = { error: vi.fn(), warn: vi.fn(), info: vi.fn() };
+  const log = { ...silentLogger(), error: vi.fn(), warn: vi.fn(), info: vi.fn() };
   const { records, publish } = await start({ log, isShared: true, hasLease: () => false });
   publish(a.HOST_QUEUED);
   await records.close();

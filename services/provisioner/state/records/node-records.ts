@@ -1,14 +1,14 @@
 // Keeps the records of the nodes that this process owns in memory, updates them from events, and writes them to the
 // store in batches. Changes that a crash loses are recovered by replaying the event log.
 
-import { type Clock, type Timer, waitAtMost } from '../../../../shared/async/clock.js';
+import { type Timer, waitAtMost } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
 import type { RecordOrder, SortCursor } from '../../model/node-order.js';
 import type { NodeFilter, NodeRecord, RecordedRun, RecordOf } from '../../model/node-record.js';
 import { partitionCount, partitionOf } from '../../model/partition.js';
+import type { Runtime } from '../../model/runtime.js';
 import { StoreError } from '../store/log-store.js';
 import type {
   LoadedRecords,
@@ -46,7 +46,7 @@ export interface SummaryListener {
   deleted(identity: Identity): void;
 }
 
-export interface NodeRecordsOptions {
+export interface NodeRecordsOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly store: NodeRecordStore;
   readonly events: RecordedEventSource;
   /** The limit for all partitions together. */
@@ -55,8 +55,6 @@ export interface NodeRecordsOptions {
   readonly isShared?: boolean;
   /** In a cluster, returns false while another member may have newer records. Writes are then postponed. */
   readonly hasLease?: () => boolean;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'error' | 'warn' | 'info'>;
 }
 
 /** Long enough that most of a run's changes are written together. */
@@ -64,8 +62,6 @@ const lingerMs = 500;
 const retryMs = 5_000;
 /** How long a caller waits for a write. Provisioning and reads go on while the store is slow. */
 const maxFlushWaitMs = 1_000;
-/** Short, because the partitions are unavailable during a handover. */
-const maxHandoverWaitMs = 5_000;
 /** The positions of all partitions are far larger than a check-in, and an old position only lengthens a replay. */
 const positionIntervalMs = 60_000;
 /** Pruning sorts all records, so it removes more than the excess. */
@@ -250,15 +246,6 @@ export class NodeRecords implements EventSink {
       this.#writeStartedAt = undefined;
     });
     return this.#writing;
-  }
-
-  /** Like {@link flush}, before another member takes partitions over. */
-  async flushForHandover(): Promise<void> {
-    const { store, clock } = this.#options;
-    await this.flush();
-    // The store also does this in the background, and reports its failures there.
-    const prepared = store.prepareHandover?.().catch(() => {});
-    if (prepared !== undefined) await waitAtMost(clock, maxHandoverWaitMs, prepared);
   }
 
   /** Lists records from the store, including those of other instances, after this process's changes so far. */

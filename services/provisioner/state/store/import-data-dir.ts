@@ -2,7 +2,7 @@
 
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
-import { olderRolloutConverter } from './local/older-rollouts.js';
+import { olderRolloutConverter } from './local/compat/older-rollouts.js';
 import { type OpenOptions, openExistingStore } from './local/open.js';
 import { PauseFile } from './local/pause-file.js';
 import { type Journals, withJournals } from './local/scan-journals.js';

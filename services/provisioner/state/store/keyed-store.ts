@@ -3,7 +3,7 @@
 /** The space of the entries that a site has once. */
 export const siteSpace = 'site';
 
-/** Each space, and each key of {@link siteSpace}, needs a schema and a rule in ../restore/spaces.ts. */
+/** Each space, and each key of {@link siteSpace}, needs a schema and a rule in restore/spaces.ts. */
 export type SpaceName =
   | typeof siteSpace
   | 'bindings'

@@ -68,7 +68,5 @@ export interface NodeRecordStore {
     maxCount: number,
     checkOwnership?: OwnershipCheck,
   ): Promise<Identity[]>;
-  /** Makes the stored records complete for members of older releases, which may be about to load them. */
-  prepareHandover?(): Promise<void>;
   close(): Promise<void>;
 }

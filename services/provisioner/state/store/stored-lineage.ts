@@ -1,19 +1,17 @@
 // Reads the store's lineage, and records it in a store that has none.
 
-import { type Lineage, lineageOf } from '../../model/lineage.js';
+import { type Lineage, lineageOf, lineageSchema } from '../../model/lineage.js';
 import { type KeyedStore, siteSpace } from './keyed-store.js';
+import { siteEntry } from './space.js';
 
 export class StoredLineage {
-  readonly #store: Pick<KeyedStore, 'get' | 'put'>;
+  readonly #store: KeyedStore;
   readonly #log: () => { readonly logId: string; readonly last: number };
   #current: Lineage = [];
   #isStored = false;
 
   /** @param log returns the event log's ID and its last sequence number */
-  constructor(
-    store: Pick<KeyedStore, 'get' | 'put'>,
-    log: () => { readonly logId: string; readonly last: number },
-  ) {
+  constructor(store: KeyedStore, log: () => { readonly logId: string; readonly last: number }) {
     this.#store = store;
     this.#log = log;
   }
@@ -39,6 +37,6 @@ export class StoredLineage {
     await this.read();
     // A store without events must stay empty, so that it still accepts an import or a restore.
     if (this.#isStored || this.#log().last === 0) return;
-    await this.#store.put(siteSpace, 'lineage', this.#current, { ifVersion: null });
+    await siteEntry(this.#store, 'lineage', lineageSchema).create([...this.#current]);
   }
 }

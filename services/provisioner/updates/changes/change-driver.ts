@@ -1,4 +1,9 @@
 // Drives one change from its publication to its result. Every step can be repeated by the member that takes over.
+//
+// A change is stored as PUBLISHING before its revision becomes current. It is SELECTING while its nodes are planned and
+// its rollout is started, ROLLING until that rollout ends, and then ENDED. For example, a member crashes between
+// storing a change and publishing it. The next driver finds the change in PUBLISHING, ensures that the publication can
+// no longer arrive, and deletes the change.
 
 import { randomUUID } from 'node:crypto';
 import { v7 } from 'uuid';
@@ -53,7 +58,7 @@ export class ChangeDriver {
     let isFailing = false;
     while (!signal.aborted) {
       try {
-        const hasAdvanced = await this.#step(await this.#save());
+        const hasAdvanced = await this.#step(await this.#readAsDriver());
         isFailing = false;
         if (hasAdvanced) continue;
       } catch (error) {
@@ -81,7 +86,7 @@ export class ChangeDriver {
       await (change.phase === 'SELECTING' ? this.#startRollout(change) : this.#end({}));
     } else if (change.phase === 'SELECTING') {
       // A request to stop that comes after this check finds the rollout itself.
-      if ((await this.#save()).isStopped) await this.#context.rollouts.stop(rollout.id, change.by);
+      if ((await this.#readAsDriver()).isStopped) await this.#context.rollouts.stop(rollout.id, change.by);
       await this.#save((it) => ({ ...it, phase: 'ROLLING' }));
     } else if (isActive(rollout)) {
       return false;
@@ -159,7 +164,7 @@ export class ChangeDriver {
     const { target } = decision;
     try {
       const { id } = await publisher.propose(await revisions.read(target), signal);
-      if ((await this.#save()).isStopped) return undefined;
+      if ((await this.#readAsDriver()).isStopped) return undefined;
       const request: ChangeRequest = {
         id: randomUUID(),
         by: change.by,
@@ -203,8 +208,13 @@ export class ChangeDriver {
     else log.info(ended, `${name} has ended`);
   }
 
-  /** Edits the change if this process still drives it. Without an edit, it only checks that. */
-  async #save(edit = (current: Change) => current): Promise<Change> {
+  /** @throws FencedError unless this process still drives the change */
+  #readAsDriver(): Promise<Change> {
+    return this.#save((current) => current);
+  }
+
+  /** Edits the change if this process still drives it. */
+  async #save(edit: (current: Change) => Change): Promise<Change> {
     const { store, membership, signal } = this.#context;
     const change = await store.update(this.#id, (current) => {
       if (current.driver !== membership.self.instance || current.phase === 'ENDED') throw new FencedError();

@@ -2,24 +2,23 @@
 
 import { z } from 'zod';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { Space } from '../../state/store/space.js';
 import { type Change, changeSchema } from './change.js';
-
-/** Keyed by the change's ID. */
-const changes = 'changes';
-/** Has the keys `ID/N`, in which N is the page's number. */
-const scopes = 'change-scopes';
 
 export const scopePageSchema = z.array(z.string());
 
 const namesPerPage = 500;
-const maxListed = 1_000;
 
 /** Methods reject with the store's error. */
 export class ChangeStore {
-  readonly #store: KeyedStore;
+  /** Keyed by the change's ID. */
+  readonly #changes: Space<Change>;
+  /** Has the keys `ID/N`, in which N is the page's number. */
+  readonly #scopes: Space<string[]>;
 
   constructor(store: KeyedStore) {
-    this.#store = store;
+    this.#changes = new Space(store, 'changes', changeSchema);
+    this.#scopes = new Space(store, 'change-scopes', scopePageSchema);
   }
 
   /**
@@ -30,11 +29,10 @@ export class ChangeStore {
   async create(given: Change, names: readonly string[] | undefined): Promise<Change | undefined> {
     const namePages = names && Math.ceil(names.length / namesPerPage);
     const change = names ? { ...given, scope: { ...given.scope, filter: {}, namePages } } : given;
-    if ((await this.#store.put(changes, change.id, change, { ifVersion: null })).status !== 'OK')
-      return undefined;
+    if (!(await this.#changes.at(change.id).create(change))) return undefined;
     for (let page = 0; page < (namePages ?? 0); page++) {
-      const value = names?.slice(page * namesPerPage, (page + 1) * namesPerPage);
-      await this.#store.put(scopes, `${change.id}/${page}`, value, { ifVersion: null });
+      const value = names?.slice(page * namesPerPage, (page + 1) * namesPerPage) ?? [];
+      await this.#scopes.at(`${change.id}/${page}`).create(value);
     }
     return change;
   }
@@ -43,39 +41,27 @@ export class ChangeStore {
     if (namePages === undefined) return undefined;
     const names = new Set<string>();
     for (let page = 0; page < namePages; page++) {
-      const entry = await this.#store.get(scopes, `${id}/${page}`);
-      for (const name of scopePageSchema.parse(entry?.value)) names.add(name);
+      const stored = await this.#scopes.at(`${id}/${page}`).get();
+      if (stored === undefined) throw new Error(`page ${page} of the scope of change ${id} is missing`);
+      for (const name of stored) names.add(name);
     }
     return names;
   }
 
   /** Returns the changes, newest first, without those in an unknown format. */
   async list(): Promise<Change[]> {
-    const entries = await this.#store.list(changes, '', maxListed);
-    const found = entries.flatMap(({ value }) => changeSchema.safeParse(value).data ?? []);
+    const found: Change[] = [];
+    for await (const { value } of this.#changes.entries()) if (value !== undefined) found.push(value);
     return found.sort((a, b) => b.startedAt - a.startedAt);
   }
 
-  /** Edits a change by compare-and-swap, and returns it. Returns undefined if there is none. */
-  async update(id: string, edit: (current: Change) => Change): Promise<Change | undefined> {
-    for (;;) {
-      const entry = await this.#store.get(changes, id);
-      if (entry === undefined) return undefined;
-      const current = changeSchema.parse(entry.value);
-      const next = edit(current);
-      if (next === current) return current;
-      if ((await this.#store.put(changes, id, next, { ifVersion: entry.version })).status === 'OK')
-        return next;
-    }
+  /** Edits a change, and returns it. Returns undefined if there is none. */
+  update(id: string, edit: (current: Change) => Change): Promise<Change | undefined> {
+    return this.#changes.at(id).update((current) => current && edit(current));
   }
 
-  async delete({ id, scope: { namePages = 0 } }: Change): Promise<void> {
-    for (let page = 0; page < namePages; page++) await this.#delete(scopes, `${id}/${page}`);
-    await this.#delete(changes, id);
-  }
-
-  async #delete(space: string, key: string): Promise<void> {
-    const entry = await this.#store.get(space, key);
-    if (entry !== undefined) await this.#store.delete(space, key, entry.version);
+  async delete({ id }: Change): Promise<void> {
+    await this.#scopes.deleteAll(`${id}/`);
+    await this.#changes.at(id).delete();
   }
 }

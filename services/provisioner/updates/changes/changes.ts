@@ -2,9 +2,8 @@
 
 import { waitAtMost } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
-import { lacksChanges, shortChange } from '../../../../shared/model/change-id.js';
+import { shortChange } from '../../../../shared/model/change-id.js';
 import { ControlError } from '../../model/control-error.js';
-import type { Member } from '../../model/member.js';
 import type { Proposal } from '../revisions/publisher.js';
 import { changeIdOf, type Publication } from '../revisions/revision-store.js';
 import type { RolloutUndo } from '../rollouts/attention.js';
@@ -142,7 +141,7 @@ export class Changes {
     if (change === undefined) return undefined;
     const advised = await this.advisedUndo(history, change);
     return {
-      change: this.#olderMember() === undefined ? change.id : undefined,
+      change: change.id,
       revision: advised?.target.id,
       failedOn: advised?.failedOn,
       declined: history.changes.find(({ id }) => id === rollout.change)?.undoDeclined,
@@ -178,7 +177,6 @@ export class Changes {
     Pick<ChangeRequest, 'candidate' | 'scope' | 'options' | 'allowBreaking' | 'allowDeferred' | 'undo'>
   > {
     const { scope, options, allowBreaking, allowDeferred } = draft;
-    if (options.undoOnFailure) this.#refuseOlderMembers();
     const candidate = this.#context.publisher.candidate(draft.revision);
     if (draft.undo === '') return { candidate, scope, options, allowBreaking, allowDeferred };
     const { change, target, withdrawal } = await this.#undoOf(await this.history(), draft.undo);
@@ -199,7 +197,6 @@ export class Changes {
   }
 
   async #undoOf(history: ChangeHistory, typed: string): Promise<Undo> {
-    this.#refuseOlderMembers();
     const change = findChange(history, typed);
     const found = await this.#context.finder.find(history, change);
     const refuse = (why: string) => new ControlError('NOT_NOW', 'NO_UNDO', noUndoMessage(change, why));
@@ -213,22 +210,6 @@ export class Changes {
         ({ revision, rollout }) => revision === change.revision && rollout !== undefined,
       ) ?? change;
     return { change, target: found.target, withdrawal: withdrawalTo(history, found.target), options };
-  }
-
-  /** An older member neither continues a change nor indexes its nodes' failures. */
-  #olderMember(): Member | undefined {
-    const { members } = this.#context.membership.view;
-    return members.find(({ state, version }) => state !== 'DOWN' && lacksChanges(version));
-  }
-
-  #refuseOlderMembers(): void {
-    const older = this.#olderMember();
-    if (older !== undefined)
-      throw new ControlError(
-        'NOT_NOW',
-        'MEMBER_TOO_OLD',
-        `an undo needs version 0.6.0 on every member, but ${older.name} runs ${older.version}; upgrade it`,
-      );
   }
 
   async #start(request: ChangeRequest, signal: AbortSignal): Promise<void> {

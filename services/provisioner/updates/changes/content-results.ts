@@ -9,7 +9,8 @@ import { type ContentFailure, contentFailureOf, isLastingFailure } from '../../m
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
 import type { NodeRecord } from '../../model/node-record.js';
 import { hasServiceFinding, serviceProblemsOf } from '../../model/service-problems.js';
-import type { KeyedEntry, KeyedStore } from '../../state/store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { type Listed, Space } from '../../state/store/space.js';
 import type { Planner } from '../plan/planner.js';
 import type { RolloutSite } from '../rollouts/context.js';
 import type { Rollout } from '../rollouts/rollout.js';
@@ -35,9 +36,9 @@ interface RolloutFailure {
   readonly keepsFiles: boolean;
 }
 
-/** The keys are `update/NAME` and `first/NAME`, for a failed update and a failed first configuration. */
-const space = 'failed-content';
 export const failedContentSchema = z.object({ runId: z.string() });
+
+type IndexEntry = z.infer<typeof failedContentSchema>;
 
 /** Views read the index at every poll. New machines can fail without limit, and a few suffice to warn of their profile. */
 const maxRead = { update: 2_000, first: 100, rollouts: 100 };
@@ -46,6 +47,8 @@ const failureEvents: readonly string[] = ['UPDATE_FINISHED', 'UPDATE_FAILED', 'A
 
 export class ContentResults implements EventSink {
   readonly #options: ContentResultsOptions;
+  /** The keys are `update/NAME` and `first/NAME`, for a failed update and a failed first configuration. */
+  readonly #index: Space<IndexEntry>;
   /** The run IDs that could not be stored yet, by key. */
   readonly #unwritten = new Map<string, string>();
   readonly #served = new LRUCache<string, Pick<FailedNode, 'servedBy'>>({ max: 10_000 });
@@ -54,6 +57,7 @@ export class ContentResults implements EventSink {
 
   constructor(options: ContentResultsOptions) {
     this.#options = options;
+    this.#index = new Space(options.store, 'failed-content', failedContentSchema);
   }
 
   /** Must receive each event after the records. */
@@ -139,18 +143,15 @@ export class ContentResults implements EventSink {
     for (const [key, runId] of [...this.#unwritten]) await this.#write(key, runId);
     const prefix = `${kind}/`;
     const failed: FailedNode[] = [];
-    for (let after = prefix; failed.length < maxRead[kind]; ) {
-      const page = await this.#options.store.list(space, after, pageSize);
-      const entries = page.filter(({ key }) => key.startsWith(prefix));
-      if (entries.length > 0) failed.push(...(await this.#resolve(entries, prefix)));
-      if (entries.length < pageSize) break;
-      after = entries.at(-1)?.key ?? '';
+    for await (const page of this.#index.pages({ prefix, pageSize })) {
+      failed.push(...(await this.#resolve(page, prefix)));
+      if (failed.length >= maxRead[kind]) break;
     }
     return failed;
   }
 
-  async #resolve(entries: readonly KeyedEntry[], prefix: string): Promise<FailedNode[]> {
-    const { store, records, ownRecord, isGone } = this.#options;
+  async #resolve(entries: readonly Listed<IndexEntry>[], prefix: string): Promise<FailedNode[]> {
+    const { records, ownRecord, isGone } = this.#options;
     const names = entries.map(({ key }) => key.slice(prefix.length));
     const others = names.filter((name) => ownRecord(name) === undefined);
     const stored = others.length === 0 ? [] : await records(others);
@@ -159,11 +160,14 @@ export class ContentResults implements EventSink {
       const identity = key.slice(prefix.length);
       const own = ownRecord(identity);
       const record = own ?? stored.find((each) => each.identity === identity);
-      const noted = failedContentSchema.safeParse(value).data?.runId;
-      const failure = record && keyOf(record) === key ? contentFailureOf(record, noted) : undefined;
+      const failure = record && keyOf(record) === key ? contentFailureOf(record, value?.runId) : undefined;
       if (record && failure) failed.push({ record, failure, ...(await this.#servedBy(record, failure)) });
       // Only the owner's record cannot lag behind the entry. The next read repeats a failed deletion.
-      else if (own !== undefined || isGone(identity)) await store.delete(space, key, version).catch(() => {});
+      else if (own !== undefined || isGone(identity))
+        await this.#index
+          .at(key)
+          .deleteIf(version)
+          .catch(() => {});
     }
     return failed;
   }
@@ -190,17 +194,10 @@ export class ContentResults implements EventSink {
 
   /** Always writes a new version, so that a deletion that was decided earlier fails. */
   async #write(key: string, runId: string): Promise<void> {
-    const { store } = this.#options;
     this.#unwritten.delete(key);
-    try {
-      for (;;) {
-        const ifVersion = (await store.get(space, key))?.version ?? null;
-        if ((await store.put(space, key, { runId }, { ifVersion })).status === 'OK') return;
-      }
-    } catch {
-      // The store logs its own outages.
-      this.#unwritten.set(key, runId);
-    }
+    const entry = this.#index.at(key);
+    // The store logs its own outages.
+    await entry.set({ runId }).catch(() => this.#unwritten.set(key, runId));
   }
 }
 

@@ -201,6 +201,15 @@ test('deletes old entries without a record once there are more than records.max_
   await expect.poll(keys, { timeout: 30_000 }).toEqual(['n1', 'n999', 'new']);
 });
 
+test('keeps a recent entry without a record even if this release cannot read it', async () => {
+  const clock = { ...systemClock, now: () => 100_000 };
+  const { deliveries, keyedStore } = memoryDeliveries({ records: { max_count: 1 } }, clock);
+  await keyedStore.put('deliveries', 'old', { storedAt: 0, deliveries: 'later' }, { ifVersion: null });
+  await keyedStore.put('deliveries', 'new', { storedAt: 99_000, deliveries: 'later' }, { ifVersion: null });
+  await deliveries.sweep();
+  expect((await keyedStore.list('deliveries', '', 10)).map(({ key }) => key)).toEqual(['new']);
+});
+
 test('is disabled only if nothing reads deliveries', () => {
   const settings = [{}, { profiles: 'p' }, { helper_dry_run: true }, { node_keys: 'required' as const }];
   const enabled = settings.map(
@@ -232,9 +241,27 @@ test('drops older inputs from an entry that would be too large', () => {
     credentials: { helperSigns: false, ssldir: '' },
   };
   const all = ['a', 'b', 'c'].map((id) => ({ ...common, runId: run(id), input: id.repeat(100_000) }));
-  expect(decodeEntry(encodeEntry(all, 0)).map((each) => each.input?.[0])).toEqual([
+  expect(decodeEntry(encodeEntry(all, {})).map((each) => each.input?.[0])).toEqual([
     undefined,
     undefined,
     'c',
   ]);
+});
+
+test('keeps the fields of a later release when it amends the deliveries', async () => {
+  const { deliveries, keyedStore } = memoryDeliveries();
+  await deliveries.store(n1, await deliveries.describe(run('a'), inputFor('n1'), replyOf()));
+  const { value, version = null } = (await keyedStore.get('deliveries', n1)) ?? {};
+  const delivery = { ...Object(value).deliveries[0], later: 2 };
+  await keyedStore.put(
+    'deliveries',
+    n1,
+    { ...Object(value), later: 1, deliveries: [delivery] },
+    { ifVersion: version },
+  );
+  await deliveries.amend(n1, (each) => ({ ...each, refused: true }));
+  expect((await keyedStore.get('deliveries', n1))?.value).toMatchObject({
+    later: 1,
+    deliveries: [{ ...delivery, refused: true }],
+  });
 });

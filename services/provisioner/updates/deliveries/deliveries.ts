@@ -1,9 +1,6 @@
 // Keeps each node's recent deliveries in the keyed store, and deletes those of nodes whose records were pruned.
 
-import { setImmediate } from 'node:timers/promises';
-import type { Clock } from '../../../../shared/async/clock.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { collectivesOf } from '../../content/tokens/server-claims.js';
 import type { NodeKeysMode } from '../../model/binding.js';
@@ -12,15 +9,23 @@ import { matchRecord } from '../../model/delivery-match.js';
 import type { HelperInput, HelperReply, NodeSupport } from '../../model/helper.js';
 import type { Inventory } from '../../model/inventory.js';
 import type { NodeRecord } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import type { NodeRecordStore } from '../../state/store/node-record-store.js';
+import { Space } from '../../state/store/space.js';
 import { DeliveredSecrets, type SiteValues } from './delivered-secrets.js';
-import { decodeEntry, encodeEntry } from './delivery-entry.js';
+import {
+  type DeliveryEntry,
+  decodeEntry,
+  deliveryEntrySchema,
+  emptyEntry,
+  encodeEntry,
+} from './delivery-entry.js';
 import { storedDigestKey } from './digest-key.js';
 import { digestsOf, keyedDigest } from './digests.js';
 import { packInput, unpackInput } from './stored-input.js';
 
-export interface StoredDeliveriesOptions {
+export interface StoredDeliveriesOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly config: {
     readonly node_keys: NodeKeysMode;
     readonly profiles?: string | undefined;
@@ -33,8 +38,6 @@ export interface StoredDeliveriesOptions {
   };
   readonly keyedStore: KeyedStore;
   readonly records: Pick<NodeRecordStore, 'list'>;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 const space = 'deliveries';
@@ -47,6 +50,7 @@ const minSweptAgeMs = 60_000;
 export class StoredDeliveries implements Deliveries {
   readonly isEnabled: boolean;
   readonly #options: StoredDeliveriesOptions;
+  readonly #entries: Space<DeliveryEntry>;
   readonly #secrets = new DeliveredSecrets();
   #key: Secret | undefined;
   #created = 0;
@@ -57,6 +61,7 @@ export class StoredDeliveries implements Deliveries {
     this.isEnabled =
       node_keys !== 'off' || profiles !== undefined || publish === true || helper_dry_run === true;
     this.#options = options;
+    this.#entries = new Space(options.keyedStore, space, deliveryEntrySchema, emptyEntry);
     this.#key = digestKey;
   }
 
@@ -123,7 +128,7 @@ export class StoredDeliveries implements Deliveries {
   }
 
   async list(identity: Identity): Promise<Delivery[]> {
-    return decodeEntry((await this.#options.keyedStore.get(space, identity))?.value);
+    return decodeEntry(await this.#entries.at(identity).get());
   }
 
   /**
@@ -151,12 +156,8 @@ export class StoredDeliveries implements Deliveries {
   }
 
   /** Deletes a node's deliveries. @throws the store's error */
-  async forget(identity: Identity): Promise<void> {
-    const { keyedStore } = this.#options;
-    for (;;) {
-      const entry = await keyedStore.get(space, identity);
-      if (entry === undefined || (await keyedStore.delete(space, identity, entry.version)) === 'OK') return;
-    }
+  forget(identity: Identity): Promise<void> {
+    return this.#entries.at(identity).delete();
   }
 
   /** Deletes the entries that have no record, if there are more entries than `records.max_count`. Never rejects. */
@@ -173,32 +174,28 @@ export class StoredDeliveries implements Deliveries {
   }
 
   async #write(identity: Identity, change: (stored: readonly Delivery[]) => Delivery[]): Promise<void> {
-    const { keyedStore, clock } = this.#options;
-    for (;;) {
-      const entry = await keyedStore.get(space, identity);
-      const stored = decodeEntry(entry?.value);
+    let wasAbsent = false;
+    const written = await this.#entries.at(identity).update((entry) => {
+      const stored = decodeEntry(entry);
       const next = change(stored);
-      if (next.every((delivery) => stored.includes(delivery))) return;
-      const value = encodeEntry(next, clock.now());
-      const { status } = await keyedStore.put(space, identity, value, { ifVersion: entry?.version ?? null });
-      if (status !== 'OK') continue;
-      if (entry === undefined && this.#created++ % sweepInterval === 0) void this.sweep();
-      return;
-    }
+      wasAbsent = entry === undefined;
+      if (next.every((delivery) => stored.includes(delivery))) return entry;
+      return encodeEntry(next, { ...entry, storedAt: this.#options.clock.now() });
+    });
+    if (wasAbsent && written && this.#created++ % sweepInterval === 0) void this.sweep();
   }
 
   async #deleteOrphans(): Promise<void> {
     const { keyedStore, records, config, clock } = this.#options;
     if ((await keyedStore.count(space)) <= config.records.max_count) return;
-    for (let after: string | undefined = ''; after !== undefined; await setImmediate()) {
-      const entries = await keyedStore.list(space, after, sweepPageSize);
-      const identities = entries.map(({ key }) => key);
-      const found = await records.list({ identities }, after, sweepPageSize);
+    // A new entry of a later release must be kept even if the rest of it is invalid here.
+    const ages = new Space(keyedStore, space, deliveryEntrySchema.pick({ storedAt: true }));
+    for await (const entries of ages.pages({ pageSize: sweepPageSize })) {
+      const found = await records.list({ identities: entries.map(({ key }) => key) }, '', sweepPageSize);
       const recorded = new Set<string>(found.map(({ identity }) => identity));
-      const isNew = (value: unknown) => clock.now() - Object(value).storedAt < minSweptAgeMs;
-      const orphans = entries.filter(({ key, value }) => !recorded.has(key) && !isNew(value));
-      await Promise.all(orphans.map(({ key, version }) => keyedStore.delete(space, key, version)));
-      after = identities.at(-1);
+      const isNew = (storedAt = 0) => clock.now() - storedAt < minSweptAgeMs;
+      const orphans = entries.filter(({ key, value }) => !recorded.has(key) && !isNew(value?.storedAt));
+      await Promise.all(orphans.map(({ key, version }) => ages.at(key).deleteIf(version)));
     }
   }
 }

@@ -66,6 +66,8 @@ const certificate = z.object({
 });
 
 export const deliveryEntrySchema = z.object({
+  /** Unix milliseconds. */
+  storedAt: z.number().optional(),
   inputs: texts,
   // Pairs, because a file can be named __proto__.
   digests: z.array(z.array(z.tuple([text, text]))),
@@ -92,24 +94,29 @@ export const deliveryEntrySchema = z.object({
   ),
 });
 
+export type DeliveryEntry = z.infer<typeof deliveryEntrySchema>;
+
+/** Takes the place of an invalid entry, so that the node's next run replaces it. */
+export const emptyEntry: DeliveryEntry = { inputs: [], digests: [], deliveries: [] };
+
 /**
  * Keeps only the newest input if the entry would exceed the store's limit. If that is not enough, it leaves out the
  * details of the certificates, which no run needs.
  *
- * @param storedAt Unix milliseconds
+ * @param base the entry's other fields
  */
-export function encodeEntry(deliveries: readonly Delivery[], storedAt: number): object {
-  const whole = encode(deliveries, storedAt);
+export function encodeEntry(deliveries: readonly Delivery[], base: Partial<DeliveryEntry>): DeliveryEntry {
+  const whole = encode(deliveries, base);
   if (fits(whole)) return whole;
   const newest = deliveries.at(-1)?.input;
   const withOneInput = deliveries.map((each) =>
     each.input === newest ? each : { ...each, input: undefined },
   );
-  const smaller = encode(withOneInput, storedAt);
+  const smaller = encode(withOneInput, base);
   if (fits(smaller)) return smaller;
   return encode(
     withOneInput.map((each) => ({ ...each, certificates: undefined })),
-    storedAt,
+    base,
   );
 }
 
@@ -117,28 +124,27 @@ function fits(entry: object): boolean {
   return Buffer.byteLength(JSON.stringify(entry)) <= maxValueBytes;
 }
 
-function encode(deliveries: readonly Delivery[], storedAt: number): object {
+function encode(deliveries: readonly Delivery[], base: Partial<DeliveryEntry>): DeliveryEntry {
   const inputs = [...new Set(deliveries.flatMap(({ input }) => input ?? []))];
   const digestsJson = deliveries.map(({ digests }) => JSON.stringify(Object.entries(digests)));
   const distinct = [...new Set(digestsJson)];
   return {
-    storedAt,
+    ...base,
     inputs,
-    digests: distinct.map((json): unknown => JSON.parse(json)),
+    digests: distinct.map((json) => JSON.parse(json)),
     deliveries: deliveries.map((delivery, index) => ({
       ...delivery,
       input: delivery.input && inputs.indexOf(delivery.input),
       digests: distinct.indexOf(digestsJson[index] ?? ''),
     })),
-  };
+  } as DeliveryEntry;
 }
 
-/** Returns the deliveries, oldest first. An invalid entry has none, so the node's next run replaces it. */
-export function decodeEntry(value: unknown): Delivery[] {
-  const { data } = deliveryEntrySchema.safeParse(value);
-  return (data?.deliveries ?? []).flatMap((delivery) => {
-    const digests = data?.digests[delivery.digests];
-    const input = data?.inputs[delivery.input ?? -1];
+/** Returns the deliveries, oldest first. */
+export function decodeEntry(entry: DeliveryEntry = emptyEntry): Delivery[] {
+  return entry.deliveries.flatMap((delivery) => {
+    const digests = entry.digests[delivery.digests];
+    const input = entry.inputs[delivery.input ?? -1];
     return digests === undefined ? [] : { ...delivery, input, digests: Object.fromEntries(digests) };
   });
 }

@@ -1,14 +1,14 @@
 // Provides the secret key of the deliveries' digests, from `digest_key_file` or from the keyed store.
 
 import { randomBytes } from 'node:crypto';
+import { z } from 'zod';
 import { ConfigError } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../../../shared/files/text-file.js';
 import { Secret } from '../../../../shared/trust/secret.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { type Entry, siteEntry } from '../../state/store/space.js';
 
-const space = 'site';
-const name = 'digest-key';
 const minKeyLength = 32;
 
 /** Reads the key without surrounding whitespace. @throws ConfigError */
@@ -24,16 +24,16 @@ export function readDigestKeyFile(path: string): Secret {
 }
 
 /** Deletes the store's key, which a site with `digest_key_file` no longer uses. @throws the store's error */
-export async function deleteStoredDigestKey(store: KeyedStore): Promise<void> {
-  const entry = await store.get(space, name);
-  if (entry !== undefined) await store.delete(space, name, entry.version);
+export function deleteStoredDigestKey(store: KeyedStore): Promise<void> {
+  return keyEntry(store).delete();
 }
 
 /** Returns the store's key, and creates it if it is missing or invalid. @throws the store's error */
 export async function storedDigestKey(store: KeyedStore): Promise<Secret> {
-  for (;;) {
-    const entry = await store.get(space, name);
-    if (typeof entry?.value === 'string') return new Secret(entry.value);
-    await store.put(space, name, randomBytes(32).toString('hex'), { ifVersion: entry?.version ?? null });
-  }
+  const created = randomBytes(32).toString('hex');
+  return new Secret((await keyEntry(store).update((current) => current ?? created)) ?? created);
+}
+
+function keyEntry(store: KeyedStore): Entry<string | null> {
+  return siteEntry<string | null>(store, 'digest-key', z.string(), null);
 }

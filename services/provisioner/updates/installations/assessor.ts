@@ -3,20 +3,21 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, type Timer, waitAtMost } from '../../../../shared/async/clock.js';
+import { waitAtMost } from '../../../../shared/async/clock.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import type { ProfileReads, ProfileSet } from '../../content/profiles/profile-set.js';
 import type { ProvisioningEvent } from '../../model/event.js';
 import { type Assessment, isUpToDate, type NodeRecord } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { NodeRecords } from '../../state/records/node-records.js';
 import { storableText } from '../../state/records/storable-text.js';
 import type { Basis, BasisSource } from '../plan/basis.js';
 import type { Evaluator } from '../plan/evaluator.js';
 
-export interface AssessorOptions {
+export interface AssessorOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'annotate' | 'all' | 'size'>;
   readonly evaluator: Pick<Evaluator, 'assess'>;
   readonly basis: Pick<BasisSource, 'current'>;
@@ -24,8 +25,6 @@ export interface AssessorOptions {
   /** Called when a node's assessment, or its need for one, may have changed. */
   readonly onChange: (identity: Identity) => void;
   readonly pollIntervalMs?: number | undefined;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 const maxMessageLength = 200;
@@ -39,14 +38,13 @@ export class Assessor {
   readonly #changed = new Set<Identity>();
   /** The nodes that a scan has found. Each keeps its place in this queue, however often the site changes. */
   readonly #stale = new Set<Identity>();
-  readonly #closed = new AbortController();
   readonly #warning: ThrottledWarning;
   /** A basis needs the digest key, which must not be created in a store that has no use for it. */
   #hasNodes = false;
   #scannedWith: Basis | undefined;
   #scanning: Promise<void> | undefined;
   #working: Promise<void> | undefined;
-  #timer: Timer | undefined;
+  #isStarted = false;
   /** All views share it, so that a store that hangs does not delay each of them. */
   #viewWait: Promise<void> | undefined;
   #evaluating: Identity | undefined;
@@ -60,11 +58,11 @@ export class Assessor {
     );
   }
 
-  /** Polls for changes of the site until it is closed. */
+  /** Polls for changes of the site. */
   start(): void {
-    const { clock, pollIntervalMs = 1_000 } = this.#options;
-    this.#timer = clock.setTimer(pollIntervalMs, () => {
-      this.start();
+    const { pollIntervalMs: everyMs = 1_000 } = this.#options;
+    this.#isStarted = true;
+    void repeat(this.#options, { everyMs, waitsFirst: true }, () => {
       void this.scan();
       void this.#work();
     });
@@ -105,7 +103,7 @@ export class Assessor {
 
   /** Resolves when {@link isStale} reflects the site's current state. It does nothing before the start. Never rejects. */
   async scan(): Promise<void> {
-    if (this.#timer === undefined || !this.#hasNodes) return;
+    if (!this.#isStarted || !this.#hasNodes) return;
     this.#scanning ??= this.#scanUntilCurrent()
       .catch((error: unknown) => this.#warn('the nodes', error))
       .finally(() => {
@@ -146,11 +144,6 @@ export class Assessor {
     this.#scannedWith = undefined;
   }
 
-  close(): void {
-    this.#closed.abort();
-    this.#timer?.cancel();
-  }
-
   async #finishShortQueue(scanned: Promise<void>): Promise<void> {
     await scanned;
     if (this.unassessed <= viewGrace.maxNodes) await this.#working;
@@ -182,7 +175,7 @@ export class Assessor {
       this.#unscanned = Math.max(1, this.#unscanned - 1);
       if (clock.monotonic() < pauseAt) continue;
       await setImmediate();
-      this.#closed.signal.throwIfAborted();
+      this.#options.signal.throwIfAborted();
       pauseAt = clock.monotonic() + scanSliceMs;
     }
     this.#unscanned = 0;
@@ -228,8 +221,7 @@ export class Assessor {
 
   /** Returns false, and stores nothing, if the node or the site has changed during the evaluation. */
   async #assess(identity: Identity): Promise<boolean> {
-    const { records, evaluator, basis: source } = this.#options;
-    const { signal } = this.#closed;
+    const { records, evaluator, basis: source, signal } = this.#options;
     signal.throwIfAborted();
     const record = records.get(identity);
     if (record?.installation === undefined) return true;
@@ -260,7 +252,7 @@ export class Assessor {
   }
 
   #warn(subject: string, error: unknown): void {
-    if (!this.#closed.signal.aborted)
+    if (!this.#options.signal.aborted)
       this.#warning.record(() => `cannot evaluate ${subject}; retrying: ${messageOf(error)}`);
   }
 }

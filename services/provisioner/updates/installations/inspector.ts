@@ -1,26 +1,23 @@
 // Fetches a configured node's facts and installation outside any run, and stores the facts for plans.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { type Identity, newRunId } from '../../../../shared/model/identity.js';
 import type { Installation } from '../../../../shared/model/installation.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import { isTransient } from '../../cycle/run/retry/retry-policy.js';
 import { Session } from '../../cycle/run/session.js';
 import { supportOf } from '../../model/helper.js';
 import { type Dial, NodeCallError } from '../../model/node-agent.js';
 import type { SightedNode } from '../../model/node-event.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { StoredDeliveries } from '../deliveries/deliveries.js';
 
-export interface InspectorOptions {
+export interface InspectorOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly dial: Dial;
   readonly deliveries: Pick<StoredDeliveries, 'storeFacts'>;
   readonly identifyTimeoutMs: number;
   readonly rpcTimeoutMs: number;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 const maxConcurrentInspections = 32;
@@ -36,6 +33,9 @@ export class Inspector {
     this.#warning = new ThrottledWarning(options.clock, (message) =>
       options.log.warn({ event: 'inspection_failed' }, message),
     );
+    options.signal.addEventListener('abort', () => {
+      for (const aborter of this.#inProgress.values()) aborter.abort();
+    });
   }
 
   /**
@@ -59,10 +59,6 @@ export class Inspector {
     } finally {
       this.#inProgress.delete(identity);
     }
-  }
-
-  close(): void {
-    for (const aborter of this.#inProgress.values()) aborter.abort();
   }
 
   async #fetch(node: SightedNode, signal: AbortSignal): Promise<Installation | undefined> {

@@ -1,11 +1,10 @@
 // Makes a node's record follow the installation that the node reports, whether that is newer, older or unknown.
 
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import { sleep } from '../../../../shared/async/clock.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { CheckIn } from '../../../../shared/model/check-in.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import { withAgentState } from '../../model/agent-upgrade.js';
 import type { Deliveries, Delivery } from '../../model/delivery.js';
@@ -17,16 +16,16 @@ import {
   reportedFiles,
   supersededIds,
 } from '../../model/delivery-match.js';
-import type { EventSink } from '../../model/event.js';
 import type { SightedNode } from '../../model/node-event.js';
 import { installedRun, isOpen, lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
 import { logMarkOf } from '../../model/restored.js';
+import type { Runtime } from '../../model/runtime.js';
 import { installed } from '../../state/records/apply-installation.js';
 import type { NodeRecords } from '../../state/records/node-records.js';
 import type { Assessor } from './assessor.js';
 import type { Inspector } from './inspector.js';
 
-export interface TrackerOptions {
+export interface TrackerOptions extends Pick<Runtime, 'clock' | 'log' | 'events' | 'signal'> {
   readonly records: Pick<NodeRecords, 'get' | 'update'>;
   readonly deliveries: Pick<Deliveries, 'list'>;
   readonly inspector: Pick<Inspector, 'inspect'>;
@@ -34,9 +33,6 @@ export interface TrackerOptions {
   /** Returns the event log's ID, which changes if the store goes back in time. */
   readonly logId: () => string;
   readonly owns: (identity: Identity) => boolean;
-  readonly events: EventSink;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn' | 'error'>;
 }
 
 interface Report extends NodeReport, Pick<CheckIn, 'installationDigest' | 'factsDigest'> {
@@ -53,7 +49,6 @@ export class InstallationTracker {
   /** After an upgrade or a restore, every node's check-in needs a read. */
   readonly #reads = new Semaphore(4);
   readonly #storeWarning: ThrottledWarning;
-  #isClosed = false;
 
   constructor(options: TrackerOptions) {
     this.#options = options;
@@ -103,16 +98,13 @@ export class InstallationTracker {
     if (this.#reading.get(identity) !== report) return false;
     this.#reading.delete(identity);
     const record = records.get(identity);
-    if (!stored || this.#isClosed || !owns(identity) || record?.state !== 'CONFIRMED') return false;
+    if (!stored || this.#options.signal.aborted || !owns(identity) || record?.state !== 'CONFIRMED')
+      return false;
     if (record.confirmed?.runId !== provisionedBy) return false;
 
     this.#apply(record, stored, report);
     assessor.enqueue(identity);
     return true;
-  }
-
-  close(): void {
-    this.#isClosed = true;
   }
 
   async #readDeliveries(identity: Identity): Promise<readonly Delivery[] | undefined> {
@@ -128,7 +120,8 @@ export class InstallationTracker {
 
   /** Returns true for a node's latest check-in if it reports a run that awaits its result. */
   #confirmsOpenRun(identity: Identity, report: Report): boolean {
-    if (this.#isClosed || report.key === undefined || this.#reading.get(identity) !== report) return false;
+    if (this.#options.signal.aborted || report.key === undefined || this.#reading.get(identity) !== report)
+      return false;
     const { update, renewal } = this.#options.records.get(identity) ?? {};
     return [update, renewal].some((run) => isOpen(run) && run.runId === report.runId);
   }

@@ -2,9 +2,9 @@
 
 import type { CheckIn } from '../../../../shared/model/check-in.js';
 import type { Credential } from '../../../../shared/model/installation.js';
+import { isLeftBehind, isUndated } from '../../model/compat/older-agents.js';
 import { faultOf, isRenewable, renewalFailureOf } from '../../model/node-condition.js';
 import type { NodeRecord, RenewalFailure } from '../../model/node-record.js';
-import { isLeftBehind, isUndated } from '../../model/older-agents.js';
 import { lacksApprovedCa, overdueShare, type RenewalFacts, shareUsed } from '../../model/renewal-cause.js';
 import { currentWait, recordedWait } from '../../model/waiting-renewals.js';
 

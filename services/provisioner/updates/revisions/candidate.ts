@@ -81,7 +81,11 @@ export class Candidate implements PlannedCandidate {
     return (await this.#revealFailure(current, profiles.current, record, evaluation)) === reason;
   }
 
-  /** A template stops at a missing secret, so masks are needed to see whether it would fail with the secret too. */
+  /**
+   * Returns the failure that a missing secret hides. Rendering stops at the first missing secret, so this renders again
+   * with a placeholder for every secret. For example, a node already lacks `secrets.db`, and the candidate misspells a
+   * variable further down. The node has SECRET_MISSING with both revisions, but only the candidate fails with placeholders.
+   */
   async #revealFailure(
     reason: string | undefined,
     set: ProfileSet,

@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { systemClock } from '../../../../shared/async/clock.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { oneProfile } from '../../../../test/support/profiles.js';
 import { SecretStore } from '../../content/profiles/secrets/secret-store.js';
@@ -11,7 +12,7 @@ function open(clock = systemClock) {
   const keyed = new MemoryKeyedStore();
   const store = new RevisionStore(keyed);
   const site = { logId: 'log' };
-  const log = { warn: vi.fn() };
+  const log = { ...silentLogger(), warn: vi.fn() };
   const features = { jwt: true, ed25519: true, upgrades: false, nodeCa: true, sshCa: true };
   const origin = new PublishedOrigin({
     store,

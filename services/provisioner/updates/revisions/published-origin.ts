@@ -1,10 +1,9 @@
 // Follows the current revision and the secrets in the store, as the origin of a member's profiles.
 
-import { type Clock, waitAtMost } from '../../../../shared/async/clock.js';
+import { waitAtMost } from '../../../../shared/async/clock.js';
 import { ConfigError } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { shortRevision } from '../../../../shared/model/profiles-revision.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { bundleSizes, loadBundle } from '../../content/profiles/bundle.js';
 import { describeLoadError } from '../../content/profiles/file-origin.js';
 import type { LoadedProfiles } from '../../content/profiles/load.js';
@@ -13,18 +12,17 @@ import type { SecretStore } from '../../content/profiles/secrets/secret-store.js
 import type { ProfileSize } from '../../content/profiles/sizes.js';
 import type { SiteFeatures } from '../../content/profiles/warnings.js';
 import { isRestoredSince } from '../../model/restored.js';
+import type { Runtime } from '../../model/runtime.js';
 import { DamagedRevisionError } from './archive.js';
 import type { History, Publication, RevisionStore } from './revision-store.js';
 
-export interface PublishedOriginOptions {
+export interface PublishedOriginOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly store: Pick<RevisionStore, 'history' | 'read'>;
   readonly secrets: Pick<SecretStore, 'version' | 'read'>;
   readonly features: SiteFeatures;
   /** The provisioner's own `secrets_dir`. */
   readonly secretsDirectory: string | undefined;
   readonly logId: () => string;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 /** Requests that only read the records must not wait for a store that is down. */

@@ -34,7 +34,7 @@ async function open() {
     logId: () => state.logId,
     events: new RecordingSink(),
     clock: new FakeClock(),
-    log: { warn: vi.fn() },
+    log: { ...silentLogger(), warn: vi.fn() },
   };
   const profiles = await ProfileSource.from(new PublishedOrigin(parts), { ...parts, log: silentLogger() });
   const publisher = new Publisher({

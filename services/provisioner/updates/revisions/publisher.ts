@@ -1,12 +1,10 @@
 // Validates candidates, keeps them for their review, and makes one current.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { TtlCache } from '../../../../shared/async/ttl-cache.js';
 import { ConfigError } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { PeerSettings } from '../../cluster/peer-settings.js';
 import { type Bundle, loadBundle } from '../../content/profiles/bundle.js';
 import type { ProfileSource } from '../../content/profiles/profile-source.js';
@@ -14,15 +12,15 @@ import type { SecretStore } from '../../content/profiles/secrets/secret-store.js
 import type { SecretProblem } from '../../content/profiles/secrets/site-secrets.js';
 import type { SiteFeatures } from '../../content/profiles/warnings.js';
 import { ControlError } from '../../model/control-error.js';
-import type { EventSink } from '../../model/event.js';
 import { isRestoredSince } from '../../model/restored.js';
+import type { Runtime } from '../../model/runtime.js';
 import { profilesChanged } from '../rollouts/rollout.js';
 import type { Rollouts } from '../rollouts/rollouts.js';
 import { DamagedRevisionError } from './archive.js';
 import { Candidate, type CandidateSite } from './candidate.js';
 import type { History, Publication, RevisionStore } from './revision-store.js';
 
-export interface PublisherOptions extends CandidateSite {
+export interface PublisherOptions extends CandidateSite, Pick<Runtime, 'clock' | 'log' | 'events'> {
   readonly store: RevisionStore;
   readonly profiles: Pick<ProfileSource, 'current' | 'refresh' | 'withSecrets'>;
   readonly features: SiteFeatures;
@@ -36,9 +34,6 @@ export interface PublisherOptions extends CandidateSite {
   readonly offer?: (bundle: Bundle, signal: AbortSignal) => Promise<void>;
   readonly rollouts: Pick<Rollouts, 'stop'>;
   readonly logId: () => string;
-  readonly events: EventSink;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 export interface Proposal {

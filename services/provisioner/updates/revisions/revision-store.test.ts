@@ -151,3 +151,21 @@ describe('the revision store', () => {
     expect(await ids()).toEqual(['a']);
   });
 });
+
+it('keeps the fields of a later release in the history', async () => {
+  const { keyed, publish } = open();
+  await publish('a');
+  const { value, version = null } = (await keyed.get('site', 'revisions')) ?? {};
+  const first = { ...Object(value).publications[0], later: 2 };
+  await keyed.put(
+    'site',
+    'revisions',
+    { ...Object(value), later: 1, publications: [first] },
+    { ifVersion: version },
+  );
+  await publish('b');
+  expect((await keyed.get('site', 'revisions'))?.value).toMatchObject({
+    later: 1,
+    publications: [{ id: 'b' }, first],
+  });
+});

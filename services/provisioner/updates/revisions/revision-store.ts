@@ -5,7 +5,8 @@ import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import type { Bundle } from '../../content/profiles/bundle.js';
 import { noLogId } from '../../model/restored.js';
-import { type KeyedStore, siteSpace } from '../../state/store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { type Entry, Space, siteEntry } from '../../state/store/space.js';
 import { DamagedRevisionError, packBundle, unpackBundle } from './archive.js';
 
 const publicationSchema = z.object({
@@ -37,41 +38,44 @@ export const chunkSchema = z.string();
 
 export type Publication = z.infer<typeof publicationSchema>;
 
-export interface History extends Omit<z.infer<typeof historySchema>, 'format'> {
+export interface History extends Omit<StoredHistory, 'format'> {
   /** The entry's version. Empty if nothing was ever published. */
   readonly version: string;
 }
 
+type StoredHistory = z.infer<typeof historySchema>;
+
 const chunkSpace = 'revision-chunks';
-const historyKey = 'revisions';
+/** An invalid entry counts as empty, so that an admin can publish over it. */
+const emptyHistory: StoredHistory = { format: 1, logId: noLogId, publications: [] };
 /** In base64, this fits a value of the store. */
 const chunkBytes = 180 * 1_024;
 /** The current and the previous revision are kept whatever their size. */
 const retention = { minCount: 2, maxCount: 50, maxBytes: 64 * 2 ** 20 };
-const deletionPageSize = 16;
 
 /** Methods reject with the store's error. */
 export class RevisionStore {
   readonly #store: KeyedStore;
+  readonly #history: Entry<StoredHistory>;
+  readonly #chunks: Space<string | null>;
 
   constructor(store: KeyedStore) {
     this.#store = store;
+    this.#history = siteEntry(store, 'revisions', historySchema, emptyHistory);
+    this.#chunks = new Space<string | null>(store, chunkSpace, chunkSchema, null);
   }
 
-  /** An invalid entry counts as empty, so that an admin can publish over it. */
   async history(): Promise<History> {
-    const entry = await this.#store.get(siteSpace, historyKey);
-    const { logId = noLogId, publications = [] } = historySchema.safeParse(entry?.value).data ?? {};
-    return { version: entry?.version ?? '', logId, publications };
+    const { value = emptyHistory, version = '' } = (await this.#history.read()) ?? {};
+    return { version, logId: value.logId, publications: value.publications };
   }
 
   /** @throws DamagedRevisionError */
   async read({ prefix, bytes }: Publication): Promise<Bundle> {
     const chunks: Buffer[] = [];
     for (let index = 0; index * chunkBytes < bytes; index++) {
-      const entry = await this.#store.get(chunkSpace, `${prefix}/${index}`);
-      const text = chunkSchema.safeParse(entry?.value).data;
-      if (text === undefined) throw new DamagedRevisionError('a part of it is missing from the store');
+      const text = await this.#chunks.at(`${prefix}/${index}`).get();
+      if (typeof text !== 'string') throw new DamagedRevisionError('a part of it is missing from the store');
       chunks.push(Buffer.from(text, 'base64'));
     }
     return await unpackBundle(Buffer.concat(chunks));
@@ -99,7 +103,7 @@ export class RevisionStore {
       await this.#writeChunks(prefix, archive, signal);
     } catch (error) {
       // Repeated attempts must not fill the store. If this fails too, the next publication deletes the chunks.
-      await this.#deleteChunks(prefix).catch(() => {});
+      await this.#chunks.deleteAll(`${prefix}/`).catch(() => {});
       throw error;
     }
     const added = { ...details, sequence, prefix, bytes: archive.length };
@@ -128,7 +132,8 @@ export class RevisionStore {
       const prefix = first.key.slice(0, first.key.lastIndexOf('/'));
       // A publication with a later number may still be in progress.
       const isSettled = Number.parseInt(prefix, 10) <= latest;
-      if (isSettled && !publications.some((each) => each.prefix === prefix)) await this.#deleteChunks(prefix);
+      if (isSettled && !publications.some((each) => each.prefix === prefix))
+        await this.#chunks.deleteAll(`${prefix}/`);
       const end = `${prefix}/~`;
       after = end > first.key ? end : first.key;
     }
@@ -137,26 +142,14 @@ export class RevisionStore {
   async #writeChunks(prefix: string, archive: Buffer, signal: AbortSignal | undefined): Promise<void> {
     for (let index = 0; index * chunkBytes < archive.length; index++) {
       const text = archive.toString('base64', index * chunkBytes, (index + 1) * chunkBytes);
-      await this.#store.put(chunkSpace, `${prefix}/${index}`, text, { ifVersion: null });
+      await this.#chunks.at(`${prefix}/${index}`).create(text);
       signal?.throwIfAborted();
     }
   }
 
-  async #deleteChunks(prefix: string): Promise<void> {
-    for (;;) {
-      const page = await this.#store.list(chunkSpace, `${prefix}/`, deletionPageSize);
-      const chunks = page.filter(({ key }) => key.startsWith(`${prefix}/`));
-      if (chunks.length === 0) return;
-      await Promise.all(chunks.map(({ key, version }) => this.#store.delete(chunkSpace, key, version)));
-    }
-  }
-
   async #write(base: History, publications: Publication[], logId: string): Promise<boolean> {
-    const value: z.infer<typeof historySchema> = { format: 1, logId, publications };
-    const { status } = await this.#store.put(siteSpace, historyKey, value, {
-      ifVersion: base.version || null,
-    });
-    return status === 'OK';
+    const value: StoredHistory = { ...(await this.#history.read())?.value, format: 1, logId, publications };
+    return (await this.#history.write(value, base.version || undefined)) !== undefined;
   }
 }
 

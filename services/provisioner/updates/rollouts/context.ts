@@ -1,18 +1,17 @@
 // Defines the dependencies of the rollout engine.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import type { Obstacle } from '../../../../shared/grpc/obstacle.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { Membership } from '../../cluster/membership.js';
 import type { PresenceProbe } from '../../cycle/node-client/presence.js';
-import type { EventSink } from '../../model/event.js';
 import type { MissedUpdate, NodeRecord } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Evaluator } from '../plan/evaluator.js';
 import type { Rollout } from './rollout.js';
 import type { RolloutStore } from './rollout-store.js';
 
 /** The parts of this process that rollouts use directly. */
-export interface RolloutSite {
+export interface RolloutSite extends Pick<Runtime, 'clock' | 'events'> {
   readonly store: RolloutStore;
   records(identities: readonly string[]): Promise<readonly NodeRecord[]>;
   /** Reads the store after every owner has written its changes, so that no later read returns older records. */
@@ -33,8 +32,6 @@ export interface RolloutSite {
   storeId(): string;
   /** The setting `update_catch_up`. */
   readonly catchUpMs: number;
-  readonly events: EventSink;
-  readonly clock: Clock;
 }
 
 export interface Refusal {

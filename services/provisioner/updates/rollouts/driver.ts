@@ -1,4 +1,9 @@
 // Drives one rollout: begins a node whenever another has finished, stores the results, and decides when to stop.
+//
+// A rollout is RUNNING until every node has a result, and then FINISHED. With a `stop`, it opens no more nodes but
+// waits for those that have begun, and then becomes STOPPED, or FINISHED if no node remains to be updated or caught up.
+// In STOPPING, it becomes STOPPED without waiting. An operator can resume a STOPPED rollout. For example, a rollout that
+// reaches its limit on failures gets a `stop`, whereas an operator's command moves it to STOPPING.
 
 import { sleep } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';

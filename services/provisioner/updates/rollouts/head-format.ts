@@ -1,12 +1,10 @@
 // Converts a rollout to its stored head and back. A plain head is the rollout itself, and grows with the selection. A
-// compact head does not, but release 0.4.0 cannot read it, so it is used only above 200,000 nodes, or if the plain
-// head exceeds the limit on a value.
+// compact head does not. It is used above 200,000 nodes, or if the plain head exceeds the limit on a value.
 
 import { hash } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import { olderMaxRolloutNodes } from '../../../../shared/model/rollout-limits.js';
 import { maxValueBytes } from '../../state/store/keyed-rows.js';
 import { type Rollout, rolloutSchema } from './rollout.js';
 
@@ -37,6 +35,7 @@ export interface AbsencePages {
   write(key: string, positions: readonly number[]): Promise<unknown>;
 }
 
+const maxPlainNodes = 200_000;
 const absencesPerPage = 1_000;
 
 /** Methods reject with the store's error. */
@@ -89,7 +88,7 @@ export class HeadFormat {
 }
 
 function fitsPlainHead(rollout: Rollout): boolean {
-  return rollout.nodes <= olderMaxRolloutNodes && Buffer.byteLength(JSON.stringify(rollout)) <= maxValueBytes;
+  return rollout.nodes <= maxPlainNodes && Buffer.byteLength(JSON.stringify(rollout)) <= maxValueBytes;
 }
 
 function pageKey(id: string, digest: string): string {

@@ -1,4 +1,9 @@
 // Calls in a rollout's next nodes before their turn, and finds out which of them are ready and which are absent.
+//
+// A candidate is NEW until its first probe, and then has the presence that the probes find. It is BOOTING while the
+// rollout waits for its first configuration. For example, a node without a stream is asked to keep one at its next
+// check-in, and is ready once it has. A node that stays missing is set aside as absent, so that it does not hold up the
+// others.
 
 import { waitAtMost } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';

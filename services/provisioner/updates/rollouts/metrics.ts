@@ -1,6 +1,7 @@
 // Provides the gauges of the rollouts that need an operator. Every cluster member reports those of the whole site.
 
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import type { Clock } from '../../../../shared/async/clock.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import type { RolloutAttention } from './attention.js';
 
@@ -21,13 +22,11 @@ export async function reportRollouts(
     name: 'rollouts_with_failed_profile',
     help: 'Rollouts that failed with a profile that new machines still receive.',
   });
-  while (!signal.aborted) {
+  await repeat({ clock, signal }, { everyMs: refreshMs }, async () => {
     // The store logs its own outages, during which the last values stay.
     const rollouts = await attention.list().catch(() => undefined);
-    if (rollouts !== undefined) {
-      stopped.set(rollouts.filter((each) => each.needsFollowUp).length);
-      failed.set(rollouts.filter((each) => each.servesFailedProfile).length);
-    }
-    await sleep(clock, refreshMs, signal).catch(() => {});
-  }
+    if (rollouts === undefined) return;
+    stopped.set(rollouts.filter((each) => each.needsFollowUp).length);
+    failed.set(rollouts.filter((each) => each.servesFailedProfile).length);
+  });
 }

@@ -94,7 +94,7 @@ export function downloadReportedAt(record: NodeRecord): number | undefined {
 /** Returns the run of the update that the claim's request has started. */
 function ownUpdate({ before, rollout }: Claim, { update }: NodeRecord): string | undefined {
   if (update === undefined || update.runId === before.updateRunId) return undefined;
-  // Release 0.3.0 recorded neither property.
+  // A record that 0.3.0 stored has neither property.
   return update.rollout === rollout || update.requestedAt === undefined ? update.runId : undefined;
 }
 

@@ -1,4 +1,8 @@
 // Follows the updates that a rollout has not sent, but that count towards its batch size and its first nodes.
+//
+// For example, two rollouts with a batch size of 1 cover the same profile. While the first updates web-1, the second
+// counts that update as its own batch, and waits. If the update fails on the content that the second would also
+// deliver, and no node of that profile has succeeded yet, the second stops as if its own first node had failed.
 
 import { concernsContent } from '../../model/content-failure.js';
 import { parseFingerprint } from '../../model/fingerprint.js';
@@ -26,10 +30,15 @@ export interface FoundUpdates {
   readonly failed?: OtherUpdate | undefined;
 }
 
+interface Followed {
+  /** Set while the node's record can still show the update before the running one. */
+  readonly previousRunId?: string | undefined;
+}
+
 export class OtherUpdates {
   readonly #site: Site;
-  /** The nodes that the previous call found running, each with the run of the update before the running one. */
-  #followed = new Map<string, string | undefined>();
+  /** The nodes that the previous call found running. */
+  #followed = new Map<string, Followed>();
 
   constructor(site: Site) {
     this.#site = site;
@@ -50,7 +59,7 @@ export class OtherUpdates {
 
     const profiles = new Set(upcoming.map(({ profile }) => profile));
     const holders = new Map<string, Rollout | undefined>();
-    const followed = new Map<string, string | undefined>();
+    const followed = new Map<string, Followed>();
     const running: OtherUpdate[] = [];
     let failed: OtherUpdate | undefined;
     for (const record of await this.#site.records([...identities])) {
@@ -68,10 +77,10 @@ export class OtherUpdates {
       )
         failed ??= { identity, profile, rollout: update?.rollout };
       if (update?.state === 'SENT' && record.state === 'CONFIRMED') {
-        followed.set(identity, undefined);
+        followed.set(identity, {});
         running.push({ identity, profile, rollout: update.rollout });
       } else if (claim !== undefined && (await this.#isPending(claim, record, holders))) {
-        followed.set(identity, claim.before.updateRunId);
+        followed.set(identity, { previousRunId: claim.before.updateRunId });
         running.push({ identity, profile, rollout: claim.rollout });
       }
     }
@@ -101,7 +110,10 @@ export class OtherUpdates {
   /** Returns true if a followed update has failed on the content that the rollout delivers. */
   async #hasFailed(rollout: Rollout, identity: string, update: RecordedUpdate | undefined): Promise<boolean> {
     if (update?.state !== 'FAILED' || !concernsContent(update.reason, update.failureCause)) return false;
-    if (!this.#followed.has(identity) || this.#followed.get(identity) === update.runId) return false;
+    const followed = this.#followed.get(identity);
+    if (followed === undefined) return false;
+    const isEarlierUpdate = update.runId === followed.previousRunId;
+    if (isEarlierUpdate) return false;
     if (rollout.revision !== '' && update.revision === rollout.revision) return true;
     // A site without profiles has no revision, and a later revision can leave this node's content alone.
     const planned = parseFingerprint(await this.#site.store.fingerprintOf(rollout, identity))?.digest ?? '';

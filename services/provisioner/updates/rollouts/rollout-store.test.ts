@@ -57,7 +57,7 @@ test('keeps the head of a large rollout small, and gives another member the same
   }
 });
 
-test('stores a head that release 0.4.0 can read for as long as it fits', async () => {
+test('stores a plain head for as long as it fits', async () => {
   const { store, head } = await storeWith(200_000);
   await store.change('r1', (it) => ({ ...withAbsent(it, node(7), ''), returned: positions(26_000) }));
   expect(rolloutSchema.safeParse(await head()).success).toBe(true);
@@ -73,4 +73,13 @@ test('keeps three ended rollouts of a large site, and deletes an abandoned uploa
   await store.createHidden({ ...base, id: 'r5', nodes: 600_000 });
   await store.prune(3_600_000, () => false);
   expect((await store.list()).map(({ id }) => id)).toEqual(['r4', 'r3', 'r2']);
+});
+
+test.each([1, 3_000_000])('keeps the fields of a later release in the head of %i nodes', async (nodes) => {
+  const { keyed, store, head } = await storeWith(nodes);
+  const later = { later: 1, stop: { reason: 'OPERATOR', message: '', later: 2 } };
+  const { value, version = null } = (await keyed.get('rollouts', 'r1')) ?? {};
+  await keyed.put('rollouts', 'r1', { ...Object(value), ...later }, { ifVersion: version });
+  await store.change('r1', (it) => ({ ...it, state: 'STOPPED' }));
+  expect(await head()).toMatchObject({ ...later, state: 'STOPPED' });
 });

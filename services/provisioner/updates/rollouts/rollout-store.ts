@@ -2,7 +2,8 @@
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import type { KeyedEntry, KeyedStore } from '../../state/store/keyed-store.js';
+import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { type Listed, Space, withUnknownFields } from '../../state/store/space.js';
 import { absencePageSchema, type Head, HeadFormat, headSchema } from './head-format.js';
 import {
   absentPositions,
@@ -21,23 +22,6 @@ export interface StoredClaim {
   readonly version: string;
 }
 
-type Store = Pick<KeyedStore, 'get' | 'list' | 'put' | 'delete'>;
-
-/** Keyed by the rollout's ID. head-format.ts defines the values. */
-const heads = 'rollouts';
-/**
- * Has these keys, in which ID is the rollout's ID and N is the page's number:
- *
- * - `ID/nodes/N`: the selected names
- * - `ID/fingerprints/N`: the plan fingerprints of those names
- * - `ID/profiles/N`: the planned profiles of those names
- * - `ID/entries/N`: results that are no longer in the head
- * - `ID/absences/DIGEST`: absent nodes that do not fit in the head
- */
-const pages = 'rollout-pages';
-/** Keyed by the node's name. Each value is a {@link Claim}. */
-const claims = 'rollout-claims';
-
 /** A page of names, or of their fingerprints or profiles. */
 export const selectionPageSchema = z.array(z.string());
 
@@ -49,11 +33,23 @@ export const entriesPerPage = 40;
 const maxEnded = { rollouts: 100, nodes: 500_000, ofLargest: 3 };
 /** A rollout that is hidden for longer was left by a crash during its creation. */
 export const creationMs = 3_600_000;
-const maxListed = 1_000;
 
 /** Methods reject if the store fails, or if a value has an unknown format. */
 export class RolloutStore {
-  readonly #store: Store;
+  /** Keyed by the rollout's ID. head-format.ts defines the values, which are parsed only if their version is new. */
+  readonly #storedHeads: Space<unknown>;
+  /**
+   * Has these keys, in which ID is the rollout's ID and N is the page's number:
+   *
+   * - `ID/nodes/N`: the selected names
+   * - `ID/fingerprints/N`: the plan fingerprints of those names
+   * - `ID/profiles/N`: the planned profiles of those names
+   * - `ID/entries/N`: results that are no longer in the head
+   * - `ID/absences/DIGEST`: absent nodes that do not fit in the head
+   */
+  readonly #pages: Space<unknown>;
+  /** Keyed by the node's name. */
+  readonly #claims: Space<Claim>;
   readonly #format: HeadFormat;
   /** Decoded heads, by ID. Each read still compares the version with the store's. */
   readonly #heads = new LRUCache<string, Head & { readonly version: string }>({ max: 300 });
@@ -64,11 +60,13 @@ export class RolloutStore {
     Pick<Rollout, 'absent'> & { readonly nodes: readonly SelectedNode[] }
   >({ max: 300 });
 
-  constructor(store: Store) {
-    this.#store = store;
+  constructor(store: KeyedStore) {
+    this.#storedHeads = new Space(store, 'rollouts', z.unknown());
+    this.#pages = new Space(store, 'rollout-pages', z.unknown());
+    this.#claims = new Space(store, 'rollout-claims', claimSchema);
     this.#format = new HeadFormat({
       read: (key) => this.#page(key, absencePageSchema),
-      write: (key, positions) => store.put(pages, key, positions, { ifVersion: null }),
+      write: (key, positions) => this.#pages.at(key).create(positions),
     });
   }
 
@@ -86,7 +84,7 @@ export class RolloutStore {
 
   async createHidden(rollout: Rollout): Promise<void> {
     const head = await this.#format.encode({ ...rollout, state: 'HIDDEN' });
-    await this.#store.put(heads, rollout.id, head, { ifVersion: null });
+    await this.#storedHeads.at(rollout.id).create(head);
   }
 
   /**
@@ -106,7 +104,7 @@ export class RolloutStore {
       for (let first = 0; first < list.length; first += identitiesPerPage) {
         const key = `${id}/${kind}/${(offset + first) / identitiesPerPage}`;
         const page = list.slice(first, first + identitiesPerPage);
-        if ((await this.#store.put(pages, key, page, { ifVersion: null })).status !== 'OK') return false;
+        if (!(await this.#pages.at(key).create(page))) return false;
       }
     }
     return true;
@@ -114,8 +112,8 @@ export class RolloutStore {
 
   /** Returns the name before a part's offset, or undefined if it is not stored. */
   async identityBefore(id: string, offset: number): Promise<string | undefined> {
-    const entry = await this.#store.get(pages, `${id}/nodes/${offset / identitiesPerPage - 1}`);
-    return selectionPageSchema.parse(entry?.value ?? []).at(-1);
+    const page = await this.#pages.at(`${id}/nodes/${offset / identitiesPerPage - 1}`).get();
+    return selectionPageSchema.parse(page ?? []).at(-1);
   }
 
   async get(id: string): Promise<Rollout | undefined> {
@@ -125,8 +123,9 @@ export class RolloutStore {
 
   /** Returns the rollouts, hidden ones included, newest first. */
   async list(): Promise<Rollout[]> {
-    const entries = await this.#store.list(heads, '', maxListed);
-    const decoded = await Promise.all(entries.map((entry) => this.#decode(entry)));
+    const decoded: (Head | undefined)[] = [];
+    for await (const page of this.#storedHeads.pages())
+      decoded.push(...(await Promise.all(page.map((entry) => this.#decode(entry)))));
     return decoded.flatMap((head) => head?.rollout ?? []).reverse();
   }
 
@@ -136,33 +135,33 @@ export class RolloutStore {
    * @param edit is called again after a conflict. It may add up to `entriesPerPage` entries.
    */
   async change(id: string, edit: (current: Rollout) => Rollout): Promise<Rollout | undefined> {
-    for (;;) {
-      const entry = await this.#store.get(heads, id);
-      if (entry === undefined) return undefined;
-      const head = await this.#decode(entry);
+    let next: Rollout | undefined;
+    const stored = await this.#storedHeads.at(id).update(async (value, version) => {
+      if (version === undefined) return undefined;
+      const head = await this.#decode({ key: id, value, version });
       if (head === undefined) throw new Error(`the rollout ${id} has an unknown format`);
       const current = head.rollout;
-      let next = edit(current);
-      if (next === current) return current;
+      next = edit(current);
+      if (next === current) return undefined;
       if (current.recent.length >= entriesPerPage) {
         // These entries are committed, so every writer stores the same page, and a conflict is harmless.
-        const page = current.recent.slice(0, entriesPerPage);
-        await this.#store.put(pages, `${id}/entries/${current.pages}`, page, { ifVersion: null });
+        await this.#pages
+          .at(`${id}/entries/${current.pages}`)
+          .create(current.recent.slice(0, entriesPerPage));
         next = { ...next, pages: current.pages + 1, recent: next.recent.slice(entriesPerPage) };
       }
-      const stored = await this.#format.encode(next, head);
-      if ((await this.#store.put(heads, id, stored, { ifVersion: entry.version })).status === 'OK')
-        return next;
-    }
+      return await this.#format.encode(next, head);
+    });
+    return stored === undefined ? undefined : next;
   }
 
   /** Returns undefined if the head has an unknown format. */
-  async #decode({ key, value, version }: KeyedEntry): Promise<Head | undefined> {
+  async #decode({ key, value, version }: Listed<unknown>): Promise<Head | undefined> {
     const cached = this.#heads.get(key);
     if (cached?.version === version) return cached;
     const stored = headSchema.safeParse(value).data;
     if (stored === undefined) return undefined;
-    const head = await this.#format.decode(stored);
+    const head = await this.#format.decode(withUnknownFields(stored, value));
     this.#heads.set(key, { ...head, version });
     return head;
   }
@@ -262,22 +261,16 @@ export class RolloutStore {
   }
 
   async claimOf(identity: string): Promise<StoredClaim | undefined> {
-    const entry = await this.#store.get(claims, identity);
-    return entry && { claim: claimSchema.parse(entry.value), version: entry.version };
+    const entry = await this.#claims.at(identity).read();
+    return entry && { claim: entry.value, version: entry.version };
   }
 
   /** Returns the claims for the updates of all rollouts but this one, by node. */
   async otherUpdateClaims(id: string): Promise<Map<string, Claim>> {
     const found = new Map<string, Claim>();
-    for (let after = ''; ; ) {
-      const entries = await this.#store.list(claims, after, maxListed);
-      for (const { key, value } of entries) {
-        const claim = claimSchema.safeParse(value).data;
-        if (claim?.operation === 'UPDATE' && claim.rollout !== id) found.set(key, claim);
-      }
-      if (entries.length < maxListed) return found;
-      after = entries.at(-1)?.key ?? '';
-    }
+    for await (const { key, value: claim } of this.#claims.entries())
+      if (claim?.operation === 'UPDATE' && claim.rollout !== id) found.set(key, claim);
+    return found;
   }
 
   /** Returns undefined if the node's claim is no longer `previous`. */
@@ -286,12 +279,12 @@ export class RolloutStore {
     claim: Claim,
     previous: StoredClaim | undefined,
   ): Promise<StoredClaim | undefined> {
-    const result = await this.#store.put(claims, identity, claim, { ifVersion: previous?.version ?? null });
-    return result.status === 'OK' ? { claim, version: result.version } : undefined;
+    const version = await this.#claims.at(identity).write(claim, previous?.version);
+    return version === undefined ? undefined : { claim, version };
   }
 
   async release(identity: string, { version }: Pick<StoredClaim, 'version'>): Promise<void> {
-    await this.#store.delete(claims, identity, version);
+    await this.#claims.at(identity).deleteIf(version);
   }
 
   /**
@@ -300,13 +293,12 @@ export class RolloutStore {
    * @param isWaiting selects the rollouts with missed updates, to which the limits apply separately
    */
   async prune(now: number, isWaiting: (rollout: Rollout) => boolean): Promise<void> {
-    const held = await this.#store.list(claims, '', maxListed);
+    const held: Listed<Claim>[] = [];
+    for await (const page of this.#claims.pages()) held.push(...page);
     const all = await this.list();
     const active = new Set(all.filter(isActive).map(({ id }) => id));
-    for (const entry of held) {
-      const claim = claimSchema.safeParse(entry.value).data;
-      if (claim && claim.deadline < now && !active.has(claim.rollout)) await this.release(entry.key, entry);
-    }
+    for (const { key, value: claim, version } of held)
+      if (claim && claim.deadline < now && !active.has(claim.rollout)) await this.release(key, { version });
     const endOf = ({ endedAt, startedAt }: Rollout) => endedAt ?? startedAt + creationMs;
     const ended = all.filter((rollout) => !isActive(rollout) && endOf(rollout) <= now);
     ended.sort((a, b) => endOf(b) - endOf(a));
@@ -329,18 +321,13 @@ export class RolloutStore {
     const hidden = await this.change(id, (it) => (isActive(it) ? it : { ...it, state: 'HIDDEN' }));
     if (hidden?.state !== 'HIDDEN') return;
     this.#absentNodes.delete(id);
-    for (;;) {
-      const own = (await this.#store.list(pages, id, 20)).filter(({ key }) => key.startsWith(id));
-      if (own.length === 0) break;
-      await Promise.all(own.map(({ key, version }) => this.#store.delete(pages, key, version)));
-    }
-    const head = await this.#store.get(heads, id);
-    if (head !== undefined) await this.#store.delete(heads, id, head.version);
+    await this.#pages.deleteAll(id);
+    await this.#storedHeads.at(id).delete();
   }
 
   async #page<T>(key: string, schema: z.ZodType<T>): Promise<T> {
-    const entry = await this.#store.get(pages, key);
-    if (entry === undefined) throw new Error(`the page ${key} is missing`);
-    return schema.parse(entry.value);
+    const page = await this.#pages.at(key).get();
+    if (page === undefined) throw new Error(`the page ${key} is missing`);
+    return schema.parse(page);
   }
 }

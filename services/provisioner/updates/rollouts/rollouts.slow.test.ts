@@ -436,11 +436,6 @@ describe('storage', () => {
     expect(await site.store.fingerprintOf(await send(id, 1_000), 'n1700')).toBe('n1700');
     await expect(send(id, 1_000)).rejects.toMatchObject(mismatch);
     expect(site.events).toMatchObject([{ action: 'START', nodes: 1_001 }]);
-
-    const { context, rollouts } = site.member();
-    Object.assign(context.membership.self, { version: '0.4.0' });
-    const large = { ...options, id: '', offset: 0, nodes: 200_001, identities: names };
-    await expect(rollouts.upload(large, 'ann')).rejects.toMatchObject({ reason: 'MEMBER_TOO_OLD' });
   });
 
   it('runs at most 100 rollouts, and keeps the 100 that ended last', async () => {

@@ -1,9 +1,9 @@
 // Starts, stops and resumes rollouts, and takes over those whose driver has left the cluster or was restarted.
 
 import { v7 } from 'uuid';
-import { sleep, waitAtMost } from '../../../../shared/async/clock.js';
+import { waitAtMost } from '../../../../shared/async/clock.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import { messageOf } from '../../../../shared/errors.js';
-import { rolloutSizeProblem } from '../../../../shared/model/rollout-limits.js';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import { ControlError } from '../../model/control-error.js';
 import { CatchUp } from './catch-up.js';
@@ -139,10 +139,6 @@ export class Rollouts {
     by: string,
   ): Promise<Rollout> {
     const { membership, catchUpMs, clock } = this.#context;
-    // A member that is down counts, because it may restart.
-    const versions = membership.view.members.map(({ version }) => version);
-    const problem = rolloutSizeProblem(nodes, versions);
-    if (problem !== undefined) throw new ControlError('NOT_NOW', 'MEMBER_TOO_OLD', problem);
     const isUpdate = request.operation === 'UPDATE';
     const revision = isUpdate ? request.revision || this.#context.revision() : '';
     const rollout: Rollout = {
@@ -220,14 +216,15 @@ export class Rollouts {
 
   async #watchAbsentNodes(): Promise<void> {
     const { store, membership, catchUpMs, clock, signal, log } = this.#context;
+    if (catchUpMs <= 0) return;
     const catchUp = new CatchUp(this.#context);
     const warning = new ThrottledWarning(clock, (message) =>
       log.warn({ event: 'catch_up_delayed' }, message),
     );
     let isBusy = true;
-    while (catchUpMs > 0 && !signal.aborted) {
+    const everyMs = () => catchUpIntervalMs[isBusy ? 'busy' : 'idle'];
+    await repeat(this.#context, { everyMs, waitsFirst: true }, async () => {
       try {
-        await sleep(clock, catchUpIntervalMs[isBusy ? 'busy' : 'idle'], signal);
         const rollouts = membership.hasLease ? await store.list() : [];
         isBusy = rollouts.some((each) => isActive(each) || this.#isWaiting(each));
         await catchUp.scan(rollouts, (id) => this.#drive(id, false));
@@ -235,7 +232,7 @@ export class Rollouts {
         if (!signal.aborted)
           warning.record(() => `cannot check for missed updates; retrying: ${messageOf(error)}`);
       }
-    }
+    });
   }
 
   /** Sends no more requests, and leaves the rollouts to the next process or to another member. */

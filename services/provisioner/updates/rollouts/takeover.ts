@@ -1,12 +1,11 @@
 // Finds the moments at which a member must look for work whose driver has left the cluster or was restarted.
 
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import type { Membership } from '../../cluster/membership.js';
+import type { Runtime } from '../../model/runtime.js';
 
-export interface TakeoverContext {
+export interface TakeoverContext extends Pick<Runtime, 'clock' | 'signal'> {
   readonly membership: Pick<Membership, 'view' | 'hasLease'>;
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
 }
 
 const membersCheckMs = 1_000;
@@ -22,7 +21,7 @@ export async function watchMembers(
   takeOver: () => Promise<void>,
 ): Promise<void> {
   let scanned = { members: '', at: Number.NEGATIVE_INFINITY };
-  while (!signal.aborted) {
+  await repeat({ clock, signal }, { everyMs: membersCheckMs }, async () => {
     const scan = { members: liveInstances(membership).join(), at: clock.monotonic() };
     const isDue = scan.members !== scanned.members || scan.at - scanned.at >= scanIntervalMs;
     // The store logs its own outages.
@@ -31,6 +30,5 @@ export async function watchMembers(
         () => scan,
         () => scanned,
       );
-    await sleep(clock, membersCheckMs, signal).catch(() => {});
-  }
+  });
 }

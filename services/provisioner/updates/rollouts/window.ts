@@ -1,4 +1,9 @@
 // Works on a rollout's open nodes: claims each node, sends its request, and follows its record to the result.
+//
+// A task is UNSENT until a request may have had an effect, and ACCEPTED once the node's owner has taken it. For
+// example, if the owner crashes during a restart request, the task is UNANSWERED. The repeated request names the node's
+// boot, so the node cannot restart twice. If the rollout stops after the point at which a request can be withdrawn, the
+// task is IRREVOCABLE.
 
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { messageOf } from '../../../../shared/errors.js';
@@ -286,7 +291,7 @@ export class Window {
     // If an earlier request has ended the boot, the owner refuses this one, so the node never restarts twice.
     const ifBootId = (state === 'UNANSWERED' && claim.before.bootId) || undefined;
     const answer = await context.fleet.send(rollout, { identity, ifBootId, fingerprint, revision });
-    // An owner of release 0.3.0 answers with any open update.
+    // The owner answers with an earlier update of this rollout if that is still open.
     if (answer === claim.before.updateRunId)
       return this.#refused(task, { reason: 'NODE_BUSY', message: 'the node has an earlier update' }, record);
     if (typeof answer === 'string') return this.#accept(task, claim, answer);

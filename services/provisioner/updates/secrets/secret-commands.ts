@@ -1,6 +1,5 @@
 // Carries out an admin's requests to store and delete secrets.
 
-import type { Clock } from '../../../../shared/async/clock.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { labelOf } from '../../../../shared/model/secret-name.js';
 import { count } from '../../../../shared/text.js';
@@ -12,15 +11,15 @@ import { hasSecretFile } from '../../content/profiles/secrets/read.js';
 import type { SecretStore } from '../../content/profiles/secrets/secret-store.js';
 import type { StoredSecrets, StoredValue } from '../../content/profiles/secrets/stored-secrets.js';
 import { ControlError } from '../../model/control-error.js';
-import type { EventSink } from '../../model/event.js';
 import type { NodeRecord } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { NodeSelector } from '../../monitoring/selection/selector.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { deleteStoredDigestKey } from '../deliveries/digest-key.js';
 import type { Planner } from '../plan/planner.js';
 import { profilesListing, type SecretSummary, summariseSecrets, summariseValues } from './summaries.js';
 
-export interface SecretCommandsOptions {
+export interface SecretCommandsOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly secrets: SecretStore;
   readonly keyedStore: KeyedStore;
   readonly profiles: Pick<ProfileSource, 'current' | 'refresh'>;
@@ -28,8 +27,6 @@ export interface SecretCommandsOptions {
   readonly peers: Pick<PeerSettings, 'describeSecretObstacles'>;
   readonly nodes: Pick<NodeSelector, 'list'>;
   readonly planner: Pick<Planner, 'evaluate'>;
-  readonly events: EventSink;
-  readonly clock: Clock;
 }
 
 interface Target {

@@ -7,9 +7,13 @@ test('an approval reaches other members, and applies only while its CA is loaded
   const store = new MemoryKeyedStore();
   const memberWith = async (node: string) => {
     const authorities = async () => ({ TLS_CERTIFICATE: node, SSH_HOST_CERTIFICATE: 'ssh' });
-    const approval = new CaApproval({ store, issuer: { authorities }, clock: systemClock });
-    await approval.start();
-    approval.close();
+    const approval = new CaApproval({
+      store,
+      issuer: { authorities },
+      clock: systemClock,
+      signal: new AbortController().signal,
+    });
+    await approval.poll();
     return approval;
   };
   const first = await memberWith('new');
@@ -37,9 +41,9 @@ test.each([
     issuer: { authorities: async () => ({ TLS_CERTIFICATE: loaded }) },
     readCopies: () => [approvalOf('copied', 2)],
     clock: systemClock,
+    signal: new AbortController().signal,
   });
-  await approval.start();
-  approval.close();
+  await approval.poll();
   expect((await store.get('site', 'approved-cas'))?.value).toMatchObject({
     TLS_CERTIFICATE: { authority: expected },
   });

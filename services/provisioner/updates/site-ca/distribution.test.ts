@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { type CaStatement, parseStatements } from '../../../../shared/trust/ca-statement.js';
 import { newCa, statement, type TestCa } from '../../../../test/support/ca-statements.js';
 import { FakeClock, settle } from '../../../../test/support/fakes/fake-clock.js';
@@ -45,7 +46,9 @@ function newSite(nodes: Record<string, typeof behind | undefined>, statements: r
       close: () => {},
     } as unknown as NodeAgent;
   };
+  const closed = new AbortController();
   const distribution = new CaDistribution({
+    signal: closed.signal,
     trust: { caStatements: site.file, tls: site },
     bindings: { all: site.bound },
     recordOf: (name) => {
@@ -62,10 +65,10 @@ function newSite(nodes: Record<string, typeof behind | undefined>, statements: r
     isPaused: () => site.isPaused,
     clock: site.clock,
     random: () => 0.5,
-    log: { warn: site.warn },
+    log: { ...silentLogger(), warn: site.warn },
   });
   distribution.start();
-  onTestFinished(() => distribution.close());
+  onTestFinished(() => closed.abort());
   return site;
 }
 

@@ -1,11 +1,9 @@
 // Sends the CA statements to each enrolled node that is behind: when they change, and when such a node checks in.
 
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
-import type { Random } from '../../../../shared/async/random.js';
+import { repeat } from '../../../../shared/async/repeat.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import type { CheckIn } from '../../../../shared/model/check-in.js';
 import type { Identity } from '../../../../shared/model/identity.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { safeStatements } from '../../../../shared/tls/ca-statement-file.js';
 import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
 import { type CaStatement, formatStatements, wouldAccept } from '../../../../shared/trust/ca-statement.js';
@@ -14,9 +12,10 @@ import type { Bindings } from '../../identity/bindings/bindings.js';
 import type { Dial, NodeAddress } from '../../model/node-agent.js';
 import type { NodeEvent } from '../../model/node-event.js';
 import type { RecordOf } from '../../model/node-record.js';
+import type { Runtime } from '../../model/runtime.js';
 import { recordedLocation } from '../../operator/recorded-location.js';
 
-export interface DistributionOptions {
+export interface DistributionOptions extends Pick<Runtime, 'clock' | 'log' | 'random' | 'signal'> {
   readonly trust: {
     readonly caStatements?: { readonly current: readonly CaStatement[] } | undefined;
     readonly tls:
@@ -29,9 +28,6 @@ export interface DistributionOptions {
   readonly identifyTimeoutMs: number;
   readonly rpcTimeoutMs: number;
   readonly isPaused: () => boolean;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Pick<Logger, 'warn'>;
 }
 
 const pollIntervalMs = 1_000;
@@ -51,19 +47,24 @@ export class CaDistribution {
   /** The values from which {@link #statements} was computed. */
   #inputs: readonly unknown[] = [];
   #statements: readonly CaStatement[] = [];
-  #timer: Timer | undefined;
 
   constructor(options: DistributionOptions) {
     this.#options = options;
-    this.#tasks = new NodeTasks(options.clock, options.random);
+    this.#tasks = new NodeTasks(options);
   }
 
   /** Sends the statements, and watches for changes. */
   start(): void {
-    const { trust, isPaused, clock, log } = this.#options;
-    if (trust.caStatements === undefined || trust.tls === undefined) return;
-    this.#timer = clock.setTimer(pollIntervalMs, () => this.start());
-    const [all, tls, paused] = [trust.caStatements.current, trust.tls.files.current, isPaused()];
+    const { caStatements, tls } = this.#options.trust;
+    if (caStatements === undefined || tls === undefined) return;
+    void repeat(this.#options, { everyMs: pollIntervalMs }, () =>
+      this.#poll(caStatements.current, tls.files.current),
+    );
+  }
+
+  #poll(all: readonly CaStatement[], tls: Parameters<typeof safeStatements>[1]): void {
+    const { isPaused, log } = this.#options;
+    const paused = isPaused();
     if ([all, tls, paused].every((each, index) => each === this.#inputs[index])) return;
     this.#inputs = [all, tls, paused];
     this.#statements = paused ? [] : safeStatements(all, tls);
@@ -93,12 +94,6 @@ export class CaDistribution {
   consider(event: NodeEvent): void {
     if (event.type !== 'PROVISIONED') return;
     this.#begin(event.node.identity, event.node, event.node.checkIn, this.#slots.checkIn);
-  }
-
-  close(): void {
-    this.#timer?.cancel();
-    this.#statements = [];
-    this.#tasks.cancelAll();
   }
 
   #begin(

@@ -1,12 +1,12 @@
 // Keeps encrypted secrets in the keyed store, under the key NAME or NAME/IDENTITY. Every write increments one counter in
 // the same transaction, so a member detects any change with a single read.
 
-import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
 import { Semaphore } from '../../../../../shared/async/semaphore.js';
 import { labelOf, type SecretAddress } from '../../../../../shared/model/secret-name.js';
 import type { Secret } from '../../../../../shared/trust/secret.js';
-import type { KeyedEntry, KeyedStore } from '../../../state/store/keyed-store.js';
+import type { KeyedStore } from '../../../state/store/keyed-store.js';
+import { type Listed, Space } from '../../../state/store/space.js';
 import type { SecretValue } from '../secret-values.js';
 import { SecretCipher } from './cipher.js';
 import { StoredSecrets, type StoredValue } from './stored-secrets.js';
@@ -23,13 +23,12 @@ const valueSchema = z.object({
 /** Null marks a value that is being deleted, because only a put can increment the counter. */
 export const storedSecretSchema = valueSchema.nullable();
 
-const space = 'secrets';
 const changeCounter = { counter: 'secret-changes', limit: Number.MAX_SAFE_INTEGER };
-const pageSize = 500;
 
 /** Methods reject with the store's error. */
 export class SecretStore {
   readonly #store: KeyedStore;
+  readonly #values: Space<z.infer<typeof storedSecretSchema>>;
   readonly #cipher: SecretCipher | undefined;
   readonly #logId: () => string;
   readonly #reading = new Semaphore(1);
@@ -38,6 +37,7 @@ export class SecretStore {
   /** @param fileKey the content of `digest_key_file`. Without it, every value counts as missing. */
   constructor(store: KeyedStore, fileKey: Secret | undefined, logId: () => string) {
     this.#store = store;
+    this.#values = new Space(store, 'secrets', storedSecretSchema);
     this.#cipher = fileKey && new SecretCipher(fileKey);
     this.#logId = logId;
   }
@@ -65,42 +65,32 @@ export class SecretStore {
   async set(address: SecretAddress, value: Secret, author: Pick<StoredValue, 'by' | 'at'>): Promise<void> {
     if (this.#cipher === undefined) throw new Error('a secret cannot be stored without digest_key_file');
     const key = keyOf(address);
-    await this.#put(key, { format: 1, ...author, sealed: this.#cipher.seal(value, key) });
+    await this.#values
+      .at(key)
+      .set({ format: 1, ...author, sealed: this.#cipher.seal(value, key) }, changeCounter);
   }
 
   async delete(address: SecretAddress): Promise<void> {
-    const key = keyOf(address);
-    const version = await this.#put(key, null);
+    const entry = this.#values.at(keyOf(address));
+    const version = await entry.set(null, changeCounter);
     // The deletion has taken effect, and a marker that remains is harmless.
-    await this.#store.delete(space, key, version).catch(() => {});
-  }
-
-  /** Returns the entry's new version. */
-  async #put(key: string, value: z.infer<typeof storedSecretSchema>): Promise<string> {
-    for (;;) {
-      const ifVersion = (await this.#store.get(space, key))?.version ?? null;
-      const result = await this.#store.put(space, key, value, { ifVersion, spend: changeCounter });
-      if (result.status === 'OK') return result.version;
-    }
+    await entry.deleteIf(version).catch(() => {});
   }
 
   /** Decrypts only the entries that have changed since the last read. */
   async #list(): Promise<StoredValue[]> {
     const values: StoredValue[] = [];
-    for (let after: string | undefined = ''; after !== undefined; await setImmediate()) {
-      const entries: KeyedEntry[] = await this.#store.list(space, after, pageSize);
-      for (const entry of entries.filter(({ value }) => value !== null)) {
-        const address = addressOf(entry.key);
-        const known = this.#last?.find(address);
-        values.push(known?.version === entry.version ? known : this.#decode(address, entry));
-      }
-      after = entries.length < pageSize ? undefined : entries.at(-1)?.key;
+    for await (const { key, value, version } of this.#values.entries({ pageSize: 500 })) {
+      if (value === null) continue;
+      const address = addressOf(key);
+      const known = this.#last?.find(address);
+      values.push(known?.version === version ? known : this.#decode(address, { key, value, version }));
     }
     return values;
   }
 
-  #decode(address: SecretAddress, { key, value, version }: KeyedEntry): StoredValue {
-    const { by = '', at = 0, sealed = '' } = valueSchema.safeParse(value).data ?? {};
+  #decode(address: SecretAddress, { key, value, version }: Listed<z.infer<typeof valueSchema>>): StoredValue {
+    const { by = '', at = 0, sealed = '' } = value ?? {};
     const why = this.hasKey
       ? 'was encrypted with another digest_key_file, or is damaged; restore that file, or set the secret again'
       : 'cannot be decrypted, because provisioner.yaml has no digest_key_file';

@@ -7,7 +7,7 @@ const busy = async () => ({ why: 'busy', isTransient: true });
 
 function setUp() {
   const clock = new FakeClock();
-  const tasks = new NodeTasks(clock, () => 0.5);
+  const tasks = new NodeTasks({ clock, random: () => 0.5, signal: new AbortController().signal });
   const start = (name: string, attempt: NodeTask['attempt'] = busy) => {
     const task = {
       backoff: { initialMs: 1_000, maxMs: 60_000 },

@@ -1,11 +1,11 @@
 // Runs at most one background task for each node, outside any run, and retries it with backoff.
 
 import { type BackoffOptions, backoffMs } from '../../../../../shared/async/backoff.js';
-import { type Clock, sleep } from '../../../../../shared/async/clock.js';
-import type { Random } from '../../../../../shared/async/random.js';
+import { sleep } from '../../../../../shared/async/clock.js';
 import { messageOf } from '../../../../../shared/errors.js';
 import type { Identity } from '../../../../../shared/model/identity.js';
 import { NodeCallError } from '../../../model/node-agent.js';
+import type { Runtime } from '../../../model/runtime.js';
 import { isTransient, showsAnotherCertificate } from './retry-policy.js';
 
 /** Why an attempt failed, and whether another may succeed. */
@@ -28,19 +28,21 @@ export interface NodeTask {
   onFailed(why: string): void;
 }
 
-/** The tasks in progress. Cancelling a task aborts the signal of its attempt. */
+type TaskRuntime = Pick<Runtime, 'clock' | 'random' | 'signal'>;
+
+/** The tasks in progress. Cancelling a task aborts the signal of its attempt. The runtime's signal ends all of them. */
 export class NodeTasks {
-  readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #runtime: TaskRuntime;
   readonly #inProgress = new Map<Identity, AbortController>();
 
-  constructor(clock: Clock, random: Random) {
-    this.#clock = clock;
-    this.#random = random;
+  constructor(runtime: TaskRuntime) {
+    this.#runtime = runtime;
+    runtime.signal.addEventListener('abort', () => this.cancelAll());
   }
 
   /** Starts a task, and cancels the node's previous one. */
   start(identity: Identity, task: NodeTask): void {
+    if (this.#runtime.signal.aborted) return;
     this.cancel(identity);
     const attempts = new AbortController();
     this.#inProgress.set(identity, attempts);
@@ -59,12 +61,13 @@ export class NodeTasks {
   }
 
   async #run(task: NodeTask, signal: AbortSignal): Promise<void> {
+    const { clock, random } = this.#runtime;
     for (let attempt = 1; task.isWanted(); attempt++) {
       const failure = await task.attempt(signal).catch(failureOf);
       signal.throwIfAborted();
       if (failure === undefined) return;
       if (!failure.isTransient || !task.mayRetry(attempt)) return task.onFailed(failure.why);
-      await sleep(this.#clock, backoffMs(attempt, task.backoff, this.#random), signal);
+      await sleep(clock, backoffMs(attempt, task.backoff, random), signal);
     }
   }
 }

@@ -1,11 +1,26 @@
-// HELPER step: calls the site's helper, which decides the node's configuration.
+// HELPER step: calls the site's profiles or helper, which decide the node's configuration.
 
-import { HelperError, type HelperInput, type HelperReply, supportOf } from '../../../model/helper.js';
+import { HelperError, type HelperReply } from '../../../model/helper.js';
 import { ProfileError } from '../../../model/profile.js';
 import { deferralOf, refusalOf } from '../decision.js';
 import { cancelledByBreaker } from '../helper-breaker.js';
-import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
+import { failStep, inputOf, type RunContext, required, type StepResult } from '../run-context.js';
 import { usesNodeKey } from './enrol.js';
+import { orDeferral } from './store-delivery.js';
+
+/** Calls the profiles or the helper, and then {@link noteRefusal}. */
+export async function askAndNoteRefusal(run: RunContext): Promise<StepResult> {
+  return await noteRefusal(run, await askHelper(run));
+}
+
+/** Stores the refusal of an enrolled node, so that neither a failing helper nor an old snapshot lets it renew. */
+export async function noteRefusal(run: RunContext, asked: StepResult): Promise<StepResult> {
+  if (run.node?.enrolment !== 'bound' || (!run.reply?.refuse && !run.reply?.shutdown)) return asked;
+  const noted = required(run.deliveries, 'the deliveries').amend(run.task.node.identity, (each) =>
+    each.refused ? each : { ...each, refused: true },
+  );
+  return await orDeferral(noted.then(() => asked));
+}
 
 export async function askHelper(run: RunContext, profilesOnly = false): Promise<StepResult> {
   const { cancellation, clock, progress, breaker } = run;
@@ -57,32 +72,6 @@ export async function askHelper(run: RunContext, profilesOnly = false): Promise<
   run.ignoredUpgrades?.observe(run, run.reply);
   if (run.reply.refuse && usesNodeKey(run)) await run.bindings?.withdraw(required(run.node, 'the node'));
   return decided(run.reply);
-}
-
-/** Returns the helper's input for the run's node. */
-export function inputOf({
-  task,
-  node,
-  csr,
-  key,
-  inventory,
-  token,
-  tpm,
-  join,
-  bindings,
-}: RunContext): HelperInput {
-  return {
-    identity: task.node.identity,
-    csr,
-    key,
-    inventory: required(inventory, 'the inventory'),
-    claimsJson: token?.claimsJson,
-    ...(bindings !== undefined && bindings.mode !== 'off' && { nodeKey: node?.nodeKey ?? null }),
-    ...(bindings?.tpms && { tpm: tpm ?? null }),
-    ...(join && { join }),
-    previous: task.previous,
-    ...supportOf(required(node, 'the node')),
-  };
 }
 
 /** `refuse` takes precedence over `defer`, and both over `shutdown`. */

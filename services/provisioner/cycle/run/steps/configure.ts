@@ -11,22 +11,26 @@ import { asCaller, callNode } from '../retry/retry-loop.js';
 import { describe } from '../retry/retry-policy.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
 import { expiryForAgent, sentConfiguration } from '../sent-credentials.js';
-import { checkExtends, endUpdate } from './update-verdict.js';
 
 export async function configure(run: RunContext, maxAttempts: number): Promise<StepResult> {
+  const refusal = refusalOfReply(run);
+  return refusal ? failStep(run, 'CONFIGURE', refusal, 0) : await sendConfiguration(run, maxAttempts);
+}
+
+/** Returns why the reply cannot be sent to the run's node, or undefined if it can. */
+export function refusalOfReply({
+  reply,
+  node,
+  enrolment,
+}: RunContext): ReturnType<typeof configurationRefusal> {
+  const support = supportOf(required(node, 'the node'));
+  return configurationRefusal(required(reply, "the helper's reply"), support, enrolment.certificateGuard);
+}
+
+export async function sendConfiguration(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const reply = required(run.reply, "the helper's reply");
-  const refusal = configurationRefusal(
-    reply,
-    supportOf(required(run.node, 'the node')),
-    run.enrolment.certificateGuard,
-  );
-  const isRenewal = run.task.update?.kind === 'renewal';
-  if (refusal !== undefined && !(isRenewal && refusal.reason === 'EMPTY_CONFIGURATION'))
-    return failStep(run, 'CONFIGURE', refusal, 0);
   const expiresAt = expiryForAgent(run);
-  const futile = isRenewal ? checkExtends(run) : undefined;
-  if (futile !== undefined) return endUpdate(futile);
-  const mustReconnect = run.task.update?.kind === 'update' && run.node?.features.reconnectCheck === true;
+  const mustReconnect = run.update?.kind === 'update' && run.node?.features.reconnectCheck === true;
   const configuration = configurationFrom({
     // An agent that predates these fields may hash every field that it receives.
     validForMs:

@@ -1,11 +1,11 @@
 // UPDATE_RELEASE step of a managed node: has the node download its agent release. If that takes long, the run ends
 // before any certificate is issued, and a later run continues.
 
+import type { DownloadProgress } from '../../../../../shared/model/agent-upgrade.js';
 import { downloadDeferral } from '../../../model/agent-upgrade.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { type RunContext, required, type StepResult } from '../run-context.js';
 import { wait } from '../wait.js';
-import { endUpdate } from './update-verdict.js';
 
 /** Enough for a fast link, which then needs only one run. The run holds a worker meanwhile. */
 const maxWaitMs = 10_000;
@@ -17,7 +17,24 @@ export function needsDownload({ node, reply }: RunContext): boolean {
   return node?.features.downloads === true && reply?.managed?.agent_release !== undefined;
 }
 
-export async function downloadRelease(run: RunContext, maxAttempts: number): Promise<StepResult> {
+export function downloadOrDefer(run: RunContext, maxAttempts: number): Promise<StepResult> {
+  return downloadRelease(run, maxAttempts, (progress) => ({
+    kind: 'ENDED',
+    outcome: {
+      kind: 'DEFERRED',
+      cause: 'AGENT_DOWNLOADING',
+      message: downloadDeferral(progress),
+      retryAfterMs,
+    },
+  }));
+}
+
+/** @param ifSlow returns the step's result if the download is still in progress */
+export async function downloadRelease<Result>(
+  run: RunContext,
+  maxAttempts: number,
+  ifSlow: (progress: DownloadProgress) => Result,
+): Promise<StepResult | Result> {
   const release = required(run.reply?.managed?.agent_release, 'the agent release');
   const deadline = run.clock.monotonic() + maxWaitMs;
   for (;;) {
@@ -31,14 +48,7 @@ export async function downloadRelease(run: RunContext, maxAttempts: number): Pro
     if (result.kind !== 'REPLY') return result;
     const progress = result.value;
     if (progress === undefined) return { kind: 'COMPLETED', tries: result.tries };
-    if (run.clock.monotonic() >= deadline) {
-      if (run.task.update !== undefined) return endUpdate({ kind: 'DOWNLOADING', progress });
-      const message = downloadDeferral(progress);
-      return {
-        kind: 'ENDED',
-        outcome: { kind: 'DEFERRED', cause: 'AGENT_DOWNLOADING', message, retryAfterMs },
-      };
-    }
+    if (run.clock.monotonic() >= deadline) return ifSlow(progress);
     await wait(run, pollMs);
   }
 }

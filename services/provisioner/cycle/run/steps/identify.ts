@@ -6,7 +6,6 @@ import type { Outcome } from '../../../model/outcome.js';
 import { callNode } from '../retry/retry-loop.js';
 import type { Fetched } from '../run.js';
 import { failStep, type RunContext, type StepResult } from '../run-context.js';
-import { checkUpdatable, endUpdate } from './update-verdict.js';
 
 export async function identify(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const startedAt = run.clock.monotonic();
@@ -20,8 +19,6 @@ export async function identify(run: RunContext, maxAttempts: number): Promise<St
   if (result.kind !== 'REPLY') return result;
   const refusal = check(run, result.value);
   if (refusal !== undefined) return failStep(run, 'IDENTIFY', refusal, run.clock.monotonic() - startedAt);
-  const verdict = run.task.update && checkUpdatable(result.value, run.task.update.runId);
-  if (verdict !== undefined) return endUpdate(verdict);
   run.node = result.value;
   run.session.setNode(result.value);
   if (!isFromSameBoot(run.fetched, run)) run.fetched = undefined;
@@ -41,7 +38,7 @@ function check(run: RunContext, node: NodeDescription): Extract<Outcome, { kind:
   }
   if (node.isOwnedElsewhere)
     return { kind: 'FAILED', reason: 'UNREACHABLE', message: 'the node has moved to another member' };
-  if (!node.provisioning && run.task.update === undefined) {
+  if (!node.provisioning && run.update === undefined) {
     const message = 'the node is not in provisioning mode';
     return { kind: 'FAILED', reason: 'NOT_PROVISIONING', message };
   }

@@ -59,18 +59,18 @@ export function encryptFor(nodeEcdhPublic: Uint8Array): (key: Secret) => Encrypt
 
 /** Waits until the signing credentials are usable. Returns undefined if the run must end first, and the cause if it must not wait. */
 async function usableIssuer(run: RunContext): Promise<ServerTokenIssuer | string | undefined> {
-  const { cancellation, log, task, session, progress } = run;
+  const { cancellation, log, task, session, progress, update } = run;
   const signing = required(run.enrolment.signing, 'the token signer');
   let loggedReason = '';
   // An open update holds back the node's renewals, so it must end.
-  if (task.update === undefined) cancellation.pauseTimeout();
+  if (update === undefined) cancellation.pauseTimeout();
   try {
     for (;;) {
       // A hung disk must not block a cancelled run.
       const state = await unlessCancelled(run, signing.current());
       if (state === undefined) return undefined;
       if (state.kind === 'USABLE') return state.issuer;
-      if (task.update?.kind === 'renewal') return `${state.setting} ${state.why}`;
+      if (update?.kind === 'renewal') return `${state.setting} ${state.why}`;
       progress.waitForCredentials(`${state.setting} ${state.why}`);
       if (state.why !== loggedReason) {
         const fields = { identity: task.node.identity, run_id: session.runId, step: 'CREDENTIALS' } as const;

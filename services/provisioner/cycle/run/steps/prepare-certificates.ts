@@ -1,19 +1,16 @@
 // PREPARE_CERTIFICATES step: checks that the requested certificates can be issued, then fetches the keys to certify.
 
-import { supportOf } from '../../../model/helper.js';
 import type { WantedKeys } from '../../../model/node-agent.js';
-import { configurationRefusal } from '../decision.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
 import { certificatesToIssue } from '../sent-credentials.js';
+import { refusalOfReply } from './configure.js';
 
 export async function prepareCertificates(run: RunContext, maxAttempts: number): Promise<StepResult> {
-  const reply = required(run.reply, "the helper's reply");
   const request = required(certificatesToIssue(run), 'the certificate request');
-  const { certificateGuard, issuer } = run.enrolment;
+  const { issuer } = run.enrolment;
   const refusal =
-    configurationRefusal(reply, supportOf(required(run.node, 'the node')), certificateGuard) ??
-    required(issuer, 'the certificate issuer').check(run.task.node.identity, request);
+    refusalOfReply(run) ?? required(issuer, 'the certificate issuer').check(run.task.node.identity, request);
   if (refusal !== undefined) return failStep(run, 'PREPARE_CERTIFICATES', refusal, 0);
   const fetchKeys = (wanted: WantedKeys) =>
     callNode(run, {

@@ -16,8 +16,7 @@ export async function restart(run: RunContext, maxAttempts: number): Promise<Ste
     reconciler: {
       done: undefined,
       // A node drops an update if it reboots before it accepts Restart. The next attempt reads its installed run.
-      decide: (answer, sent) =>
-        reconcileRestart(answer, { configurationDigest, sent: sent && !run.task.update }),
+      decide: (answer, sent) => reconcileRestart(answer, { configurationDigest, sent: sent && !run.update }),
       unsettled: () => ({ kind: 'PROVISIONED', unsettled: true }),
     },
   });

@@ -7,20 +7,19 @@ import type { Rejection } from '../../../model/binding.js';
 import { termsOf } from '../../../model/delivery.js';
 import { type DeliveryMatch, matchDeliveries } from '../../../model/delivery-match.js';
 import type { RunContext, StepResult } from '../run-context.js';
-import { required } from '../run-context.js';
+import { inputOf, required } from '../run-context.js';
 import { certificatesAfter, credentialExpiry, sentCredentials } from '../sent-credentials.js';
-import { inputOf } from './ask-helper.js';
 import { usesNodeKey } from './enrol.js';
 
 const storeRetryMs = 5_000;
 
 /** Returns a deferral if the store fails and the node's renewals would depend on it. */
 export async function storeDelivery(run: RunContext): Promise<Rejection | undefined> {
-  const { deliveries, session, task, selection } = run;
+  const { deliveries, session, task, update } = run;
   const reply = required(run.reply, "the helper's reply");
   if (!deliveries?.isEnabled) return undefined;
   try {
-    const delivery = run.delivery ?? (await deliveries.describe(session.runId, inputOf(run), reply));
+    const delivery = update?.delivery ?? (await deliveries.describe(session.runId, inputOf(run), reply));
     // A renewal can have other terms than the configuration that it belongs to.
     const { digests } = delivery.renewal ? await deliveries.digest(task.node.identity, reply) : delivery;
     const sentAt = Math.floor(run.clock.now());
@@ -30,11 +29,11 @@ export async function storeDelivery(run: RunContext): Promise<Rejection | undefi
       ...dates,
       terms: termsOf(digests, credentialId(each)),
     }));
-    const staying = selection?.staying ?? [];
+    const staying = update?.selection?.staying ?? [];
     const issued = [...sent, ...staying].map(
       ({ path: _path, keyPath: _key, caPath: _ca, issuer: _issuer, ...rest }) => rest,
     );
-    const match = run.match ?? (await matchLastDelivered(run));
+    const match = update?.match ?? (await matchLastDelivered(run));
     await deliveries.store(
       task.node.identity,
       {

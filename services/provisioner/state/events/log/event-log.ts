@@ -2,11 +2,11 @@
 // are committed. Publishing never blocks, even if the disk fails.
 
 import { randomUUID } from 'node:crypto';
-import type { Clock, Timer } from '../../../../../shared/async/clock.js';
+import type { Timer } from '../../../../../shared/async/clock.js';
 import { messageOf } from '../../../../../shared/errors.js';
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
 import type { ProvisioningEvent } from '../../../model/event.js';
 import type { LogEvent, LogItem, ReadRange } from '../../../model/log-reader.js';
+import type { Runtime } from '../../../model/runtime.js';
 import { type LogStore, StoreError } from '../../store/log-store.js';
 import { type EventRecord, eventRecord, firstOf, lastOf, type StoredRecord } from '../../store/record.js';
 import type { EventStore } from './event-store.js';
@@ -31,10 +31,8 @@ export interface Envelope {
 /** Serialises an event for subscribers. */
 export type EncodeEvent = (event: ProvisioningEvent, envelope: Envelope) => Uint8Array;
 
-export interface EventLogOptions {
+export interface EventLogOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly store: LogStore;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'error' | 'warn' | 'info'>;
   readonly encode: EncodeEvent;
   readonly retention: RetentionLimits;
   /** The size limit of the write buffer. */

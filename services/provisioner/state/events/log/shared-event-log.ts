@@ -1,6 +1,7 @@
 // The event log of a cluster member. It polls the shared head for other members' events, and applies retention.
 
 import { sleep } from '../../../../../shared/async/clock.js';
+import { repeat } from '../../../../../shared/async/repeat.js';
 import { Semaphore } from '../../../../../shared/async/semaphore.js';
 import type { ProvisioningEvent } from '../../../model/event.js';
 import type { LogEvent, LogItem, ReadRange } from '../../../model/log-reader.js';
@@ -33,6 +34,8 @@ export class SharedEventLog implements EventStore {
   /** The head that listeners know. It changes only together with a notification. */
   #head: LogHead;
   #refreshing: Promise<void> = Promise.resolve();
+  /** Monotonic milliseconds. */
+  #trimAt = Number.NEGATIVE_INFINITY;
   #nextRefresh: Promise<void> | undefined;
 
   constructor(options: SharedLogOptions) {
@@ -43,7 +46,8 @@ export class SharedEventLog implements EventStore {
     this.health = new OutageTracker(log);
     this.#writer = new SharedWriter(options, this.health, () => this.#notify());
     this.#retentionClock = new RetentionClock(clock, retention.maxAgeMs, store.head.lastAt || undefined);
-    this.#polling = this.#poll();
+    const { signal } = this.#closing;
+    this.#polling = repeat({ clock, signal }, { everyMs: pollMs, waitsFirst: true }, () => this.#poll());
   }
 
   get logId(): string {
@@ -123,7 +127,10 @@ export class SharedEventLog implements EventStore {
         try {
           return await this.#store.readOf(identity, range);
         } catch (error) {
-          if (!(error instanceof StoreError) || !(await this.#pause(lookupRetryMs))) throw error;
+          if (!(error instanceof StoreError)) throw error;
+          await sleep(this.#options.clock, lookupRetryMs, this.#closing.signal).catch(() =>
+            Promise.reject(error),
+          );
         }
       }
     });
@@ -167,34 +174,23 @@ export class SharedEventLog implements EventStore {
 
   async #poll(): Promise<void> {
     const { clock, retention } = this.#options;
-    let trimAt = clock.monotonic();
-    while (await this.#pause(pollMs)) {
-      try {
-        await this.refresh();
-      } catch {
-        continue;
-      }
-      if (clock.monotonic() < trimAt) continue;
-      const { removed } = this.#head;
-      await this.#store.trim(retention, this.#retentionClock.cutoff()).catch((err: unknown) => {
-        this.#options.log.warn(
-          { event: 'event_log_trim_failed', err },
-          'cannot remove expired events; will retry',
-        );
-      });
-      this.#notify();
-      const { last } = this.#head;
-      const isBehind = this.#head.removed > removed && last - this.#head.removed > retention.maxCount + 1_000;
-      trimAt = clock.monotonic() + (isBehind ? 0 : trimMs);
+    try {
+      await this.refresh();
+    } catch {
+      return;
     }
-  }
-
-  /** Returns false as soon as the log is closed. */
-  #pause(ms: number): Promise<boolean> {
-    return sleep(this.#options.clock, ms, this.#closing.signal).then(
-      () => true,
-      () => false,
-    );
+    if (clock.monotonic() < this.#trimAt) return;
+    const { removed } = this.#head;
+    await this.#store.trim(retention, this.#retentionClock.cutoff()).catch((err: unknown) => {
+      this.#options.log.warn(
+        { event: 'event_log_trim_failed', err },
+        'cannot remove expired events; will retry',
+      );
+    });
+    this.#notify();
+    const { last } = this.#head;
+    const isBehind = this.#head.removed > removed && last - this.#head.removed > retention.maxCount + 1_000;
+    this.#trimAt = clock.monotonic() + (isBehind ? 0 : trimMs);
   }
 
   #notify(): void {

@@ -1,9 +1,10 @@
 // Streams events, gaps and bookmarks to one subscriber. A watch is a cursor over the log, so a slow subscriber
 // buffers at most one slice and does not delay the others.
 
-import type { Clock, Timer } from '../../../../../shared/async/clock.js';
+import type { Timer } from '../../../../../shared/async/clock.js';
 import type { TimeSlicer } from '../../../../../shared/async/time-slicer.js';
 import type { EventLogReader, LogGap } from '../../../model/log-reader.js';
+import type { Runtime } from '../../../model/runtime.js';
 import type { CommitNotifier } from './commit-notifier.js';
 import type { EventFilter } from './filter.js';
 import { type Batch, filterSlice } from './log-slice.js';
@@ -17,17 +18,15 @@ export type WatchItem =
   /** A position to resume from. Everything before it has been sent. */
   | { readonly kind: 'BOOKMARK'; readonly position: Position };
 
-export interface WatchOptions {
+export interface WatchOptions extends Pick<Runtime, 'clock' | 'signal'> {
   readonly log: EventLogReader;
   readonly slices: SliceCache;
   readonly notifier: CommitNotifier;
   readonly timeSlicer: TimeSlicer;
-  readonly clock: Clock;
   readonly start: ResolvedStart;
   readonly filter: EventFilter;
   /** Resolves when the subscriber can accept more. */
   readonly send: (item: WatchItem) => Promise<void>;
-  readonly signal: AbortSignal;
 }
 
 /** The interval between bookmarks while the subscriber is reading. The API guarantees at most 10 s. */

@@ -5,10 +5,9 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Clock } from '../../../../../shared/async/clock.js';
 import { messageOf } from '../../../../../shared/errors.js';
 import { StartError } from '../../../../../shared/process/start-error.js';
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
+import type { Runtime } from '../../../model/runtime.js';
 import type { LogStore } from '../log-store.js';
 import { copyIdOf } from './copy-id.js';
 import { describeWriteError, isFull, makeLockFile, tryToWrite } from './disk.js';
@@ -21,11 +20,9 @@ import { loadLmdb } from './lmdb-library.js';
 import { LmdbStore } from './lmdb-store.js';
 import { format, isDamage, UnusableError, validateOrigin } from './origin.js';
 
-export interface OpenOptions {
+export interface OpenOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly dataDir: string;
   readonly site: string;
-  readonly clock: Clock;
-  readonly log: Pick<Logger, 'warn' | 'info'>;
   /** Verifies an existing log. Defaults to a child process, because a damaged file can crash its reader. */
   readonly inspect?: (folder: string, site: string) => Promise<InspectionResult>;
 }

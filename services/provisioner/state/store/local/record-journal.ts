@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Identity } from '../../../../../shared/model/identity.js';
 import type { Logger } from '../../../../../shared/telemetry/logger.js';
-import { addCauses } from '../../../model/older-causes.js';
+import { addCauses } from '../../../model/compat/older-causes.js';
 import type { LoadedRecords, NodeRecordStore, RecordBatch } from '../node-record-store.js';
 import { type Activity, activityOf } from '../record-activity.js';
 import { JournalFile } from './journal-file.js';

@@ -3,6 +3,7 @@
 import { StartError } from '../../../../../shared/process/start-error.js';
 import type { Secret } from '../../../../../shared/trust/secret.js';
 import { DatabaseUnavailableError } from '../database-health.js';
+import { refuseOlderMembers } from './compat/older-members.js';
 import { Database, DatabaseError, type Queryable } from './database.js';
 import { createKeyedTables } from './keyed-schema.js';
 import { compatibleVersion, migrations } from './migrations.js';
@@ -101,6 +102,7 @@ export async function migrate(transaction: Queryable, options: SchemaOptions): P
   if (version < target) await transaction.query('update schema_version set version = $1', [target]);
   await createKeyedTables(transaction);
   await createRecordSideTables(transaction);
+  await refuseOlderMembers(transaction);
 }
 
 /**

@@ -15,9 +15,8 @@ import type {
 import { activityOf } from '../record-activity.js';
 import type { Database, Queryable } from './database.js';
 import { lockPartitions, notOwnedByOthers } from './partition-locks.js';
-import { columnsFromText, parseRow, type RecordRow, toStored, wholeRecord } from './record-format.js';
-import { hasOlderMember, isBackfilling } from './record-side-tables.js';
-import { foldActivity } from './record-upkeep.js';
+import { columnsFromText, parseRow, type RecordRow, wholeRecord } from './record-format.js';
+import { isBackfilling } from './record-side-tables.js';
 
 /** Keeps each statement far below the timeout, whatever the size of the fleet. */
 export const perStatement = { records: 500, partitions: 16 } as const;
@@ -145,11 +144,6 @@ export class PostgresRecordStore implements NodeRecordStore {
     );
   }
 
-  async prepareHandover(): Promise<void> {
-    let hasMore = true;
-    while (hasMore) hasMore = await foldActivity(this.#database);
-  }
-
   /** The pool belongs to the caller. */
   async close(): Promise<void> {}
 
@@ -177,7 +171,7 @@ export class PostgresRecordStore implements NodeRecordStore {
     return usesText ? `${columnsFromText(schema)} nodes` : `${schema}.node_columns nodes`;
   }
 
-  /** Returns the records that must be written whole: those without a row, or all if an older member reads them. */
+  /** Returns the records that must be written whole, because they have no row. */
   async #writeActivity(transaction: Queryable, records: readonly NodeRecord[]): Promise<NodeRecord[]> {
     const { schema } = transaction;
     const columns = 'updated_at, check_in_at, interval_ms, silence_ms';
@@ -186,8 +180,7 @@ export class PostgresRecordStore implements NodeRecordStore {
     const rows = await transaction.query<{ identity: Identity }>(
       `with accepted as (
          select identity, a from unnest($2::text[], $3::smallint[], $4::jsonb[]) as touched(identity, partition, a)
-         where ${notOwnedByOthers(schema)} and not ${hasOlderMember(schema)}
-           and exists (select from ${schema}.node_records where identity = touched.identity)
+         where ${notOwnedByOthers(schema)} and exists (select from ${schema}.node_records where identity = touched.identity)
        ), updated as (
          update ${schema}.node_activity set (${columns}) = (${values})
          from accepted where node_activity.identity = accepted.identity returning accepted.identity
@@ -234,7 +227,7 @@ export async function writeRecords(
   const { schema } = database;
   const { records, deleted = [], position, partitions } = batch;
   await deleteRecords(database, instance, deleted);
-  const groups = records.length === 0 ? [[]] : chunks(records.map(toStored), perStatement.records);
+  const groups = records.length === 0 ? [[]] : chunks(records, perStatement.records);
   for (const group of groups) {
     await database.query(
       `with written as (

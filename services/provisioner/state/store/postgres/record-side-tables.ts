@@ -1,11 +1,9 @@
 // The narrow tables beside node_records, and the trigger that maintains them for writers of every release. They belong to
 // no migration, so that releases without them can share the schema.
 
+import { alterBusyTables } from './busy-tables.js';
+import { stateColumn } from './compat/substituted-values.js';
 import type { Queryable } from './database.js';
-import { stateColumn } from './record-format.js';
-
-/** Writers wait behind the creation of a trigger. This is just long enough for PostgreSQL to cancel an autovacuum. */
-const lockTimeoutMs = 1_500;
 
 /** Writers share this advisory lock. A batch of the backfill takes it alone, and so cannot copy a row that is changing. */
 const backfillLock = "hashtext('slipway node_columns'), hashtext(current_schema())";
@@ -122,10 +120,7 @@ const statements: readonly string[] = [
  */
 export async function createRecordSideTables(transaction: Queryable): Promise<void> {
   if (await hasRecordSideTables(transaction)) return;
-  const [usual] = await transaction.query<{ lock_timeout: string }>('show lock_timeout');
-  await transaction.query(`set local lock_timeout = ${lockTimeoutMs}`);
-  for (const statement of statements) await transaction.query(statement);
-  await transaction.query(`select set_config('lock_timeout', $1, true)`, [usual?.lock_timeout]);
+  await alterBusyTables(transaction, statements);
 }
 
 /** Returns false if the tables are missing, or out of date because node_records lacks their trigger. */
@@ -141,9 +136,4 @@ export async function hasRecordSideTables(database: Queryable): Promise<boolean>
 export async function isBackfilling(database: Queryable): Promise<boolean> {
   const rows = await database.query(`select from ${database.schema}.node_columns_backfill`);
   return rows.length > 0;
-}
-
-/** Returns the SQL condition that a member ignores node_activity. One that is down counts, because it may restart. */
-export function hasOlderMember(schema: string): string {
-  return `exists (select from ${schema}.members where version ~ '^0[.][0-4][.]')`;
 }

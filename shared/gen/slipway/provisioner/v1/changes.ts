@@ -1997,7 +1997,7 @@ export const ChangeServiceService = {
   /**
    * Finds the revision to which an undo goes back, and proposes it as ProposeRevision does. Requires the admin role.
    *
-   * Fails with FAILED_PRECONDITION and the reason NO_UNDO if there is none, or MEMBER_TOO_OLD.
+   * Fails with FAILED_PRECONDITION and the reason NO_UNDO if there is none.
    */
   proposeUndo: {
     path: "/slipway.provisioner.v1.ChangeService/ProposeUndo" as const,
@@ -2025,7 +2025,7 @@ export const ChangeServiceService = {
   /**
    * Stores a change, and returns once its revision is current. Requires the admin role.
    *
-   * Fails as PublishRevision does, and with FAILED_PRECONDITION and the reason BREAKS_NODES, NO_UNDO or MEMBER_TOO_OLD.
+   * Fails as PublishRevision does, and with FAILED_PRECONDITION and the reason BREAKS_NODES or NO_UNDO.
    */
   applyChange: {
     path: "/slipway.provisioner.v1.ChangeService/ApplyChange" as const,
@@ -2072,7 +2072,7 @@ export interface ChangeServiceServer extends UntypedServiceImplementation {
   /**
    * Finds the revision to which an undo goes back, and proposes it as ProposeRevision does. Requires the admin role.
    *
-   * Fails with FAILED_PRECONDITION and the reason NO_UNDO if there is none, or MEMBER_TOO_OLD.
+   * Fails with FAILED_PRECONDITION and the reason NO_UNDO if there is none.
    */
   proposeUndo: handleUnaryCall<ProposeUndoRequest, ProposeUndoResponse>;
   /**
@@ -2084,7 +2084,7 @@ export interface ChangeServiceServer extends UntypedServiceImplementation {
   /**
    * Stores a change, and returns once its revision is current. Requires the admin role.
    *
-   * Fails as PublishRevision does, and with FAILED_PRECONDITION and the reason BREAKS_NODES, NO_UNDO or MEMBER_TOO_OLD.
+   * Fails as PublishRevision does, and with FAILED_PRECONDITION and the reason BREAKS_NODES or NO_UNDO.
    */
   applyChange: handleUnaryCall<ApplyChangeRequest, ApplyChangeResponse>;
   /** Returns a change. Requires the viewer or operator role. */
@@ -2099,7 +2099,7 @@ export interface ChangeServiceClient extends Client {
   /**
    * Finds the revision to which an undo goes back, and proposes it as ProposeRevision does. Requires the admin role.
    *
-   * Fails with FAILED_PRECONDITION and the reason NO_UNDO if there is none, or MEMBER_TOO_OLD.
+   * Fails with FAILED_PRECONDITION and the reason NO_UNDO if there is none.
    */
   proposeUndo(
     request: ProposeUndoRequest,
@@ -2139,7 +2139,7 @@ export interface ChangeServiceClient extends Client {
   /**
    * Stores a change, and returns once its revision is current. Requires the admin role.
    *
-   * Fails as PublishRevision does, and with FAILED_PRECONDITION and the reason BREAKS_NODES, NO_UNDO or MEMBER_TOO_OLD.
+   * Fails as PublishRevision does, and with FAILED_PRECONDITION and the reason BREAKS_NODES or NO_UNDO.
    */
   applyChange(
     request: ApplyChangeRequest,

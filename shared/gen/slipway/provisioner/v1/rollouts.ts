@@ -221,7 +221,7 @@ export interface Rollout {
   change?:
     | string
     | undefined;
-  /** Set together with `undo_revision`, unless a member is older than 0.6.0: the ID of the change to pass to ProposeUndo. */
+  /** Set together with `undo_revision` since 0.6.0: the ID of the change to pass to ProposeUndo. */
   undoChange?:
     | string
     | undefined;
@@ -2133,10 +2133,7 @@ export const ResumeRolloutResponse: MessageFns<ResumeRolloutResponse> = {
  */
 export type RolloutServiceService = typeof RolloutServiceService;
 export const RolloutServiceService = {
-  /**
-   * Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running, and with
-   * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD if it has over 200,000 nodes and a member is older than 0.5.0.
-   */
+  /** Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running. */
   startRollout: {
     path: "/slipway.provisioner.v1.RolloutService/StartRollout" as const,
     requestStream: false as const,
@@ -2224,10 +2221,7 @@ export const RolloutServiceService = {
 } as const;
 
 export interface RolloutServiceServer extends UntypedServiceImplementation {
-  /**
-   * Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running, and with
-   * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD if it has over 200,000 nodes and a member is older than 0.5.0.
-   */
+  /** Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running. */
   startRollout: handleUnaryCall<StartRolloutRequest, StartRolloutResponse>;
   /**
    * Like StartRollout, for a selection of any size. Send its parts in order, to any members, within 30 minutes. The last
@@ -2253,10 +2247,7 @@ export interface RolloutServiceServer extends UntypedServiceImplementation {
 }
 
 export interface RolloutServiceClient extends Client {
-  /**
-   * Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running, and with
-   * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD if it has over 200,000 nodes and a member is older than 0.5.0.
-   */
+  /** Stores a rollout and returns at once. Fails with RESOURCE_EXHAUSTED if 100 rollouts are running. */
   startRollout(
     request: StartRolloutRequest,
     callback: (error: ServiceError | null, response: StartRolloutResponse) => void,

@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { silentLogger } from '../../../../../../shared/telemetry/logger.js';
 import { FakeClock } from '../../../../../../test/support/fakes/fake-clock.js';
 import { usedBytes } from '../../../../../../test/support/log-file.js';
 import { eventRecord } from '../../record.js';
@@ -27,7 +28,7 @@ let folder: string;
 beforeEach(async () => {
   dataDir = mkdtempSync(join(tmpdir(), 'slipway-inspect-'));
   folder = join(dataDir, 'events');
-  const log = { warn: () => {}, info: () => {} };
+  const log = silentLogger();
   const store = await openStore({ dataDir, site: 'lab', clock: new FakeClock(), log });
   const header = { type: 'HOST_QUEUED', runId: '', outcome: '' } as const;
   const added = Array.from({ length: 500 }, (_, n) =>

@@ -403,8 +403,7 @@ export interface ListNodeRecordsRequest {
   /**
    * Makes the listing a snapshot to follow the events from: the first page then has `position`. It needs the default order.
    *
-   * The call fails with UNAVAILABLE while records cannot be written, or a member of a cluster does not answer. It fails with
-   * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD while a member before 0.5.0 owns nodes.
+   * The call fails with UNAVAILABLE while records cannot be written, or a member of a cluster does not answer.
    */
   snapshot?: boolean | undefined;
 }

@@ -1,0 +1,169 @@
+// Carries out a change from the command, for a site with a provisioner that is older than 0.6.0.
+// Remove it when the command stops supporting those provisioners.
+
+import { pageSize, pagesOf } from '../../../../client/pages.js';
+import { rowMatcherOf } from '../../../../services/provisioner/offline/profiles.js';
+import {
+  Change,
+  type ChangeOptions,
+  PlanChangeResponse,
+} from '../../../../shared/gen/slipway/provisioner/v1/changes.js';
+import { MemberState } from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
+import { NodeFilter, NodeState } from '../../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { PlanNodesResponse } from '../../../../shared/gen/slipway/provisioner/v1/plan.js';
+import type { GetStatusResponse } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { RevisionServiceService as revisions } from '../../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { RolloutServiceService } from '../../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import type { Identity } from '../../../../shared/model/identity.js';
+import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
+import { printable } from '../../../../shared/telemetry/printable.js';
+import { CommandError, exitCodes } from '../../../command-error.js';
+import { filterOf, hasFilter } from '../../../options/node-filter.js';
+import type { ReportNodes } from '../../../presentation/text/progress.js';
+import { countLeftOut } from '../../../rollout/left-out.js';
+import type { MatchedNode } from '../../../rollout/matched-node.js';
+import { selectUpdates } from '../../../rollout/select-updates.js';
+import { findNodes, type Provisioner, startSelected } from '../../../rollout/start.js';
+import type { Terminal } from '../../../terminal.js';
+import type { Proposal } from '../proposal.js';
+import { type ChangePlan, type ChangeRunner, type Flags, joinPages } from '../runner.js';
+
+export class OlderRunner implements ChangeRunner {
+  readonly #provisioner: Provisioner;
+  readonly #flags: Flags;
+  /** Prints nothing, because the review has the warnings. */
+  readonly #terminal: Terminal;
+  /** Listed only once, because publishing changes the result of some filters. */
+  #matching: readonly MatchedNode[] | undefined;
+  #updatesEnabled = true;
+
+  constructor(provisioner: Provisioner, flags: Flags, terminal: Terminal) {
+    this.#provisioner = provisioner;
+    this.#flags = flags;
+    this.#terminal = { ...terminal, err: () => {}, shownWarnings: new Set() };
+  }
+
+  async plan(proposal: Proposal, options: ChangeOptions, report: ReportNodes): Promise<ChangePlan> {
+    this.#matching ??= await this.#findMatching(proposal);
+    const matching = this.#matching;
+    const inScope = new Set(withoutSkipped(matching, options).map(({ identity }) => identity));
+    const request = {
+      id: proposal.response.id,
+      pageSize,
+      allowRemoval: options.allowRemoval,
+      force: options.force,
+    };
+    const fetchPage = async (pageToken: string) => {
+      const { plan = PlanNodesResponse.create(), broken } = await proposal.withCandidate(() =>
+        this.#provisioner.call(revisions.planCandidate, { ...request, pageToken }),
+      );
+      report(plan.nodes.length, plan.total);
+      return { ...PlanChangeResponse.create(), plan, broken, nextPageToken: plan.nextPageToken };
+    };
+    const pages = [];
+    for await (const page of pagesOf(fetchPage)) pages.push(page);
+    const joined = joinPages(pages);
+    const { nodes, updatesEnabled } = joined.plan;
+    this.#updatesEnabled = updatesEnabled;
+    return {
+      ...joined,
+      outOfScope: nodes
+        .filter((node) => node.selected && !inScope.has(node.identity))
+        .map(({ identity }) => identity),
+      leftOut: {
+        ...countLeftOut(nodes.filter((node) => !node.selected && inScope.has(node.identity))),
+        unconfirmed: matching.filter(({ state }) => state !== NodeState.CONFIRMED).length,
+      },
+      matching: matching.length,
+    };
+  }
+
+  async start(
+    proposal: Proposal,
+    options: ChangeOptions,
+    interrupt: AbortSignal,
+    onStarted: (change: Change) => void,
+  ): Promise<Change> {
+    const flags = this.#flags;
+    const change = Change.create({ revision: proposal.response.id, published: proposal.publishes });
+    const late = proposal.publishes ? await this.#publish(proposal) : [];
+    onStarted(change);
+    if (late.length > 0)
+      throw new CommandError(
+        `no rollout was started, because these members have not loaded the revision, or have other values of its secrets: ${printable(late.join(', '))}; check "slipway status", and run the command again`,
+      );
+    if (!this.#updatesEnabled) return change;
+    // Nodes may have been provisioned or updated with the previous revision since the plan.
+    const names = new Set(this.#matching?.map(({ identity }) => identity));
+    const current = await findNodes(this.#provisioner, filterOf({}), flags, this.#terminal);
+    const matching = withoutSkipped(
+      hasFilter(flags) ? current.filter(({ identity }) => names.has(identity)) : current,
+      options,
+    );
+    const { force, allowRemoval } = options;
+    const filter = NodeFilter.create({ match: flags.match ?? '' });
+    const selection = await selectUpdates(
+      this.#provisioner,
+      { filter, matching, isOneUpdate: false, isPartial: false, force, allowRemoval, reuseAssessments: true },
+      this.#terminal,
+    );
+    if (withoutSecrets(selection.revision) !== change.revision)
+      throw new CommandError('no rollout was started, because someone else has published another revision');
+    if (interrupt.aborted) throw new CommandError('interrupted; no rollout was started');
+    if (selection.selected.length === 0) return { ...change, leftOut: selection.leftOut };
+    const invocation = { name: 'update', identity: undefined, flags } as const;
+    const rollout = await startSelected(invocation, selection, this.#provisioner.call, interrupt);
+    return { ...change, leftOut: selection.leftOut, rollout: rollout.id };
+  }
+
+  stop({ rollout }: Change): Promise<unknown> {
+    return this.#provisioner.call(RolloutServiceService.stopRollout, { id: rollout });
+  }
+
+  async untilEnded(change: Change): Promise<Change> {
+    return change;
+  }
+
+  /** The filters on the data file apply to the candidate's. */
+  async #findMatching({ candidate }: Proposal): Promise<MatchedNode[]> {
+    const filter = filterOf(this.#flags);
+    const matchesRow = rowMatcherOf(filter.data, candidate.set.data);
+    const found = await findNodes(this.#provisioner, { ...filter, data: [] }, this.#flags, this.#terminal);
+    return found.filter(({ identity }) => matchesRow(identity as Identity));
+  }
+
+  /** Returns the members that have not loaded the revision in time. */
+  async #publish(proposal: Proposal): Promise<readonly string[]> {
+    const { id, base, outdatedRollouts: stopRollouts } = proposal.response;
+    const { commit } = proposal.candidate;
+    const request = { id, base, commit, stopRollouts, isUndo: this.#flags.revision !== undefined };
+    try {
+      const reply = await proposal.withCandidate(() =>
+        this.#provisioner.call(revisions.publishRevision, request),
+      );
+      return reply.lateMembers;
+    } catch (error) {
+      if (!(error instanceof CommandError) || error.exitCode !== exitCodes.unreachable) throw error;
+      const advice = `Revision ${shortRevision(id)} may be current, but no rollout was started. Run the command again.`;
+      throw new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode });
+    }
+  }
+}
+
+function withoutSkipped(nodes: readonly MatchedNode[], { skipped }: ChangeOptions): MatchedNode[] {
+  const names = new Set(skipped);
+  return nodes.filter(({ identity }) => !names.has(identity));
+}
+
+/** Names a provisioner that is older than 0.6.0. Any live member counts, because the command can reconnect to it. */
+export function olderProvisioner({ version, cluster }: GetStatusResponse): string | undefined {
+  const member = cluster?.members.find(
+    (each) => each.state !== MemberState.DOWN && lacksChanges(each.version),
+  );
+  if (member !== undefined) return `member ${member.name} runs version ${member.version}`;
+  return lacksChanges(version) ? `the provisioner runs version ${version}` : undefined;
+}
+
+function lacksChanges(version: string): boolean {
+  return /^0\.[0-5]\./.test(version);
+}

@@ -1,0 +1,22 @@
+// Converts the rollouts in a data_dir of 0.4.0, whose `storeId` is the log's ID followed by its folder's creation time.
+// Remove it when a migration has rewritten those entries.
+
+import { z } from 'zod';
+import { type KeyedRow, toEntry } from '../../keyed-rows.js';
+import type { SpaceName } from '../../keyed-store.js';
+import { birthTimeOf } from '../copy-id.js';
+import { logFolderOf } from '../open.js';
+
+const space: SpaceName = 'rollouts';
+const stampedSchema = z.looseObject({ storeId: z.string() });
+
+/** Returns a function that removes the time. A rollout with another time comes from a copy, and stays restored. */
+export function olderRolloutConverter(dataDir: string, logId: string): (row: KeyedRow) => KeyedRow {
+  const olderId = `${logId}/${birthTimeOf(logFolderOf(dataDir))}`;
+  return (row) => {
+    if (row.space !== space) return row;
+    const rollout = stampedSchema.safeParse(toEntry(row).value).data;
+    if (rollout?.storeId !== olderId) return row;
+    return { ...row, value: JSON.stringify({ ...rollout, storeId: logId }) };
+  };
+}

@@ -1,0 +1,146 @@
+// HELPER step of a renewal: confirms that the node needs new credentials, and decides their names, claims and paths.
+
+import { credentialId, describeCredential } from '../../../../shared/model/installation.js';
+import { isAbsoluteExp } from '../../content/tokens/server-claims.js';
+import { secretsUnsupported } from '../../cycle/run/decision.js';
+import { inputOf, outcomeOf } from '../../cycle/run/run-context.js';
+import { askAndNoteRefusal } from '../../cycle/run/steps/ask-helper.js';
+import { orDeferral } from '../../cycle/run/steps/store-delivery.js';
+import { guessTerms, likelyCredentials } from '../../model/compat/older-agents.js';
+import { type CredentialTerms, type Delivery, hasKnownFiles } from '../../model/delivery.js';
+import type { HelperReply } from '../../model/helper.js';
+import type { WaitingRenewal } from '../../model/node-record.js';
+import { renewalTerms } from '../../model/renewal-terms.js';
+import { confirmScope, findWaits, type Scope } from './renewal-scope.js';
+import { endUpdate, notUpdatable, type UpdateRun, type UpdateStepResult } from './update-run.js';
+
+const emptyReply: HelperReply = {
+  defer: false,
+  shutdown: false,
+  msg: '',
+  key: undefined,
+  certificate: '',
+  ca: '',
+  ssldir: '',
+  upgrade: '',
+  configuration: new Map(),
+  actionPolicies: new Map(),
+  opaPolicies: new Map(),
+  files: [],
+  directories: [],
+  retryAfterMs: undefined,
+};
+
+const unknownFiles = { profile: '', revision: '', digestKey: '', digests: {} };
+
+/**
+ * Uses the names and claims that the site delivered last, or those of the reply if that delivery is lost. The helper or
+ * profile can still refuse the node, but its failure or deferral prevents only a renewal that needs its reply, or that
+ * of a node which it has refused.
+ */
+export async function askForRenewal(run: UpdateRun): Promise<UpdateStepResult> {
+  const { runId } = run.update;
+  const scope = await orDeferral(confirmScope(run));
+  if ('outcome' in scope) return scope;
+  const { match, selected, due, failures } = scope;
+  if (due.length === 0) return endUpdate({ kind: 'UNCHANGED' });
+  run.update.due = due;
+  if (match.installed?.hasSecrets && !run.node?.features.secrets)
+    return endUpdate({ kind: 'DECLINED', reason: 'FEATURE_MISSING', message: secretsUnsupported });
+
+  const asked = await askAndNoteRefusal(run);
+  if (run.reply?.refuse || run.cancellation.end !== undefined) return asked;
+  const fresh = outcomeOf(asked) === undefined ? run.reply : undefined;
+  if (fresh?.shutdown) return endUpdate(notUpdatable('the reply requests a shutdown'));
+  const current = await orDeferral(run.deliveries.describe(runId, inputOf(run), fresh ?? emptyReply));
+  if ('outcome' in current) return current;
+  const grant = fresh === undefined ? match.granted : chooseGrant(run, scope, current);
+  if (grant === undefined) return asked;
+
+  const { terms, grantedIds } = renewalTerms(match, grant, failures);
+  const waits = scope.isSiteOpen ? [] : await orDeferral(waitsOf(run, scope, grant.credentials, terms));
+  if ('outcome' in waits) return waits;
+  if (waits.length > 0) return endUpdate({ kind: 'UNCHANGED', waits });
+  const granted = grantedIds.filter((id) => id !== 'SERVER_TOKEN' || run.settings.features.ed25519);
+  const ids = selected.map(credentialId).filter((id) => granted.includes(id));
+  const hasFixedExpiry = ids.includes('SERVER_TOKEN') && isAbsoluteExp(grant.credentials.serverClaims?.exp);
+  const helperSigns = ids.includes('HELPER_CERTIFICATE');
+  const isGranted = due.some((each) => ids.includes(credentialId(each)));
+  const lacksGrant = !isGranted && !hasKnownFiles(grant);
+  const needsReply = helperSigns || hasFixedExpiry || lacksGrant || match.isRefused || run.reply?.shutdown;
+  if (fresh === undefined && needsReply) return asked;
+  const update = `run "slipway update ${run.task.node.identity}"`;
+  const fail = (why: string, remedy = update) => endUpdate(notUpdatable(`${why}; ${remedy}`));
+  if (!isGranted)
+    return fail(
+      `the site no longer grants the node's ${due.map(credentialId).map(describeCredential).join(' or ')}`,
+      `add it again if the node needs it, then ${update}`,
+    );
+  if (helperSigns && fresh?.certificate === '') return fail('the helper no longer returns a certificate');
+
+  const installed = match.installed && hasKnownFiles(match.installed) ? match.installed : undefined;
+  const { exp: grantedExp, ...claims } = terms.serverClaims ?? {};
+  const exp = hasFixedExpiry ? fresh?.serverClaims?.exp : grantedExp;
+  run.reply = {
+    ...emptyReply,
+    ...(helperSigns && fresh && { key: fresh.key, certificate: fresh.certificate, ca: fresh.ca }),
+    ssldir: terms.ssldir,
+    serverClaims: { ...claims, ...(exp !== undefined && { exp }) },
+    ...(terms.issueCertificate && { issueCertificate: terms.issueCertificate }),
+  };
+  const known = likelyCredentials(match, granted);
+  run.update.selection = { ids, staying: known.filter((each) => !ids.includes(credentialId(each))) };
+  run.update.delivery = {
+    ...(installed ?? unknownFiles),
+    credentials: installed ? terms : substituteTerms(scope, grant, terms),
+    ...{ runId, configurationId: match.configurationId, renewal: true, refused: undefined },
+    ...{ input: current.input, factsDigest: current.factsDigest },
+  };
+  return { kind: 'COMPLETED', tries: 1 };
+}
+
+/** Returns the site's last delivery, or `current` if that is lost. */
+function chooseGrant({ update }: UpdateRun, { match, failures }: Scope, current: Delivery): Delivery {
+  const last = match.granted;
+  if (last === undefined) return current;
+  if (hasKnownFiles(last)) return last;
+  // Once the node has activated a renewal in place of a lost delivery, later edits wait for an update again.
+  const isActivated =
+    match.installed?.runId === update.report?.runId && match.configurationId === match.lastDelivered;
+  if (!isActivated || guessTerms(failures) !== 'STORED') return current;
+  if (last.credentials.issueCertificate !== undefined) return last;
+  const { issueCertificate } = current.credentials;
+  return { ...current, credentials: { ...last.credentials, issueCertificate } };
+}
+
+/** Digests the certificates both at the granted paths and at the node's. @throws the store's error */
+async function waitsOf(
+  run: UpdateRun,
+  scope: Scope,
+  granted: CredentialTerms,
+  terms: CredentialTerms,
+): Promise<WaitingRenewal[]> {
+  const digests: Delivery['digests'][] = [];
+  for (const { issueCertificate = {} } of [granted, terms]) {
+    const described = await run.deliveries.digest(run.task.node.identity, {
+      ...emptyReply,
+      issueCertificate,
+    });
+    digests.push(described.digests);
+  }
+  return findWaits(run, scope, granted, digests);
+}
+
+/**
+ * Returns the terms that take the place of a lost delivery. A closed site adds no certificates to them, because the operator
+ * may still have to repeat an edit of their names.
+ */
+function substituteTerms(
+  { match, isSiteOpen }: Scope,
+  grant: Delivery,
+  { serverClaims }: CredentialTerms,
+): CredentialTerms {
+  const isSettled = isSiteOpen || grant === match.granted;
+  const issueCertificate = isSettled ? grant.credentials.issueCertificate : undefined;
+  return { ...grant.credentials, serverClaims, issueCertificate };
+}
