@@ -5,11 +5,13 @@
 import { isatty } from 'node:tty';
 import { readTextStream } from '../shared/files/text-file.js';
 import { disableDebuggerSignal, exitOnSignals, stopSignals } from '../shared/process/early-signals.js';
+import { exitOnOldNode } from '../shared/process/node-version.js';
 import { DeferredStop } from './deferred-stop.js';
 import { standardOutput } from './output.js';
 import { serviceNames } from './terminal.js';
 
 disableDebuggerSignal(process);
+exitOnOldNode('slipway', process);
 
 const args = process.argv.slice(2);
 

@@ -98,7 +98,7 @@ export class Transport {
    */
   async call<Req, Res>(method: Method<Req, Res>, request: Req, timeoutMs: number): Promise<Res> {
     const untried = new Set(this.addresses);
-    for (let { address } = this; ; ) {
+    for (let { address } = this; ;) {
       untried.delete(address);
       const { filesVersion } = this;
       let isRepeatable = true;

@@ -28,7 +28,7 @@ export async function* recordPages(
   sorting: Sorting = {},
 ): AsyncGenerator<readonly NodeRecord[]> {
   let pageToken = '';
-  for (let left = limit; left > 0; ) {
+  for (let left = limit; left > 0;) {
     const page = await call(client.listNodeRecords, {
       ...sorting,
       filter,

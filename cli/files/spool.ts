@@ -88,7 +88,7 @@ export class Spool {
 
   async *#read(partNumber: number, start: number, size: number): Chunks {
     const decipher = createDecipheriv(algorithm, this.#key, counterOf(partNumber));
-    for (let done = 0; done < size; ) {
+    for (let done = 0; done < size;) {
       // A stream can read ahead after its reader has stopped, when the descriptor may belong to another file.
       if (!this.#isOpen) throw new Error('the temporary file is closed');
       const buffer = Buffer.allocUnsafe(Math.min(chunkBytes, size - done));

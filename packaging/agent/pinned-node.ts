@@ -92,7 +92,7 @@ function downloadFromNpm(spec: string, output: string, env: NodeJS.ProcessEnv): 
   }
 }
 
-/** Uses curl, because Node.js 20 ignores the proxy variables. Returns the problem, if there is one. */
+/** Uses curl, because `fetch` ignores the proxy variables by default. Returns the problem, if there is one. */
 function download(url: string, output: string, env: NodeJS.ProcessEnv): string | undefined {
   const limits = [
     '--connect-timeout',

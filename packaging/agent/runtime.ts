@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { nodeVersionProblem } from '../../shared/process/node-version.js';
 
 /** The packages cannot be built. The message says how to fix that. */
 export class PackagingError extends Error {
@@ -35,7 +36,7 @@ const libraryPackages: readonly (readonly [RegExp, string])[] = [
 /**
  * Reads a binary without running it, so it may be for another architecture.
  *
- * @throws PackagingError if it is not a self-contained Linux build, or its license is not found
+ * @throws PackagingError if it is not a self-contained Linux build, is too old, or its license is not found
  */
 export function inspectRuntime(path: string, licenseFile?: string): Runtime {
   const binary = realpathSync(path);
@@ -46,6 +47,10 @@ export function inspectRuntime(path: string, licenseFile?: string): Runtime {
   if (architecture === undefined) {
     throw new PackagingError(`${binary} is not a Linux executable for x64 or arm64. ${advice}`);
   }
+  // A release contains its own download URL, for process.release.
+  const version = /\/download\/release\/v(\d+\.\d+\.\d+)\//.exec(elf.toString('latin1'))?.[1];
+  const problem = version && nodeVersionProblem(version);
+  if (problem) throw new PackagingError(`${binary}: ${problem}. Pass --pinned-node.`);
   const libraries = neededLibraries(elf);
   const depends = libraries.map((library) => {
     const known = libraryPackages.find(([pattern]) => pattern.test(library));
@@ -58,16 +63,13 @@ export function inspectRuntime(path: string, licenseFile?: string): Runtime {
     architecture,
     depends: [...new Set(depends)],
     libraries,
-    // A release contains its own download URL, for process.release.
-    version: /\/download\/release\/v(\d+\.\d+\.\d+)\//.exec(elf.toString('latin1'))?.[1],
+    version,
     licenseFile: licenseFile ?? findLicense(binary),
   };
 }
 
 /** The last day of support by major version, from the Node.js release schedule. */
 const endOfLife: Readonly<Record<number, string>> = {
-  20: '2026-04-30',
-  21: '2024-06-01',
   22: '2027-04-30',
   23: '2025-06-01',
   24: '2028-04-30',
@@ -80,11 +82,9 @@ const endOfLife: Readonly<Record<number, string>> = {
 export function supportWarning(version: string | undefined, now: Date): string | undefined {
   if (version === undefined)
     return 'cannot find the version of the Node.js binary, so it may be unsupported.';
-  const major = Number.parseInt(version, 10);
-  const end = endOfLife[major];
-  const hasEnded = end === undefined ? major < 20 : now.toISOString().slice(0, 10) > end;
-  if (!hasEnded) return undefined;
-  return `Node.js ${version} reached its end of life${end ? ` on ${end}` : ''} and gets no security fixes, but the agent runs it as root.`;
+  const end = endOfLife[Number.parseInt(version, 10)];
+  if (end === undefined || now.toISOString().slice(0, 10) <= end) return undefined;
+  return `Node.js ${version} reached its end of life on ${end} and gets no security fixes, but the agent runs it as root.`;
 }
 
 function findLicense(binary: string): string {

@@ -12,7 +12,7 @@ export const nodeBundle = {
   bundle: true,
   platform: 'node',
   format: 'esm',
-  target: 'node20',
+  target: 'node22',
   // Node.js keeps the source in memory. Identifiers are not shortened, so stack traces stay readable.
   minifyWhitespace: true,
   lineLimit: 200,
@@ -21,7 +21,7 @@ export const nodeBundle = {
   alias: {
     // Its default build passes `require` as an argument, which hides its imports from the bundler.
     'jsonc-parser': 'jsonc-parser/lib/esm/main.js',
-    // Its default build inlines its dependencies, without their versions and licenses.
+    // Its default build is minified, which makes stack traces unreadable.
     tar: 'tar/raw',
   },
   banner: { js: commonJsShim },

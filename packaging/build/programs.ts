@@ -56,6 +56,19 @@ const keepModuleUrls: Plugin = {
 };
 
 /**
+ * The X.509 library's dependency tsyringe needs reflect-metadata without importing it. Across split files, esbuild keeps
+ * only the order that imports require.
+ */
+const loadReflectFirst: Plugin = {
+  name: 'load-reflect-first',
+  setup(bundler): void {
+    bundler.onLoad({ filter: /\/tsyringe\/dist\/cjs\/index\.js$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace('"use strict";', '$&require("reflect-metadata");'),
+    }));
+  },
+};
+
+/**
  * Bundles the programs. The compiler must have written dist/ already.
  *
  * @returns the paths of the bundled source files
@@ -88,7 +101,7 @@ async function writeBundle(name: string, { entryPoints = {}, exported }: Bundle)
     splitting: true,
     sourcemap: true,
     sourcesContent: false,
-    plugins: [useServiceBundles, keepModuleUrls],
+    plugins: [useServiceBundles, keepModuleUrls, loadReflectFirst],
   });
   for (const [out, source] of Object.entries(entryPoints)) {
     const entryPoint = `dist/${source}.js`;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { backoffMs } from './backoff.js';
 
@@ -23,8 +23,8 @@ describe('backoffMs', () => {
     expect(backoffMs(3, options, Math.random)).toBe(900);
   });
 
-  it('never exceeds the maximum, and keeps jitter at the maximum', () => {
-    fc.assert(
+  it('never exceeds the maximum, and keeps jitter at the maximum', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5000 }),
         fc.double({ min: 0, max: 0.9999, noNaN: true }),

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { mutationsOf, seeded } from '../../test/support/mutations.js';
 import { DurationError, durationMs, formatDuration, parseDuration } from './durations.js';
@@ -63,9 +63,9 @@ describe('parseDuration', () => {
     expect(() => parseDuration(`${'9'.repeat(4_000_000)}s`)).toThrow(/^.{0,200}$/);
   });
 
-  it('returns the sum of the terms', () => {
+  it('returns the sum of the terms', async () => {
     const unit = fc.constantFrom('ns', 'us', 'ms', 's', 'm', 'h', 'd', 'w', 'M', 'y');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(50), unit), { minLength: 1, maxLength: 5 }), (terms) => {
         const sum = terms.reduce((total, [n, u]) => total + parseDuration(`${n}${u}`), 0n);
         expect(parseDuration(terms.map(([n, u]) => `${n}${u}`).join(''))).toBe(sum);
@@ -101,8 +101,8 @@ describe('formatDuration', () => {
     expect(formatDuration(ms)).toBe(text);
   });
 
-  it('round-trips through parseDuration', () => {
-    fc.assert(
+  it('round-trips through parseDuration', async () => {
+    await fc.assert(
       fc.property(fc.nat(10 ** 12), (ms) => {
         expect(durationMs(formatDuration(ms))).toBe(ms);
       }),
@@ -111,7 +111,7 @@ describe('formatDuration', () => {
 });
 
 describe('malformed durations', () => {
-  it('give a value in range or a DurationError', () => {
+  it('give a value in range or a DurationError', async () => {
     const samples = ['1h30m15.5s', '.5d', '292y', '1µs', '9'.repeat(990)].map((text) => Buffer.from(text));
     const property = fc.property(
       fc.oneof(mutationsOf(samples).map(String), fc.string({ unit: 'binary' })),
@@ -124,6 +124,6 @@ describe('malformed durations', () => {
         }
       },
     );
-    fc.assert(property, seeded);
+    await fc.assert(property, seeded);
   });
 });

@@ -7,7 +7,7 @@ const lineFeed = 0x0a;
 
 /** Yields up to `length` bytes from an offset. Unlike a read stream, it never closes the file. */
 export async function* readRange(file: FileHandle, offset: number, length: number): AsyncGenerator<Buffer> {
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const buffer = Buffer.allocUnsafe(Math.min(chunkBytes, length - done));
     const { bytesRead } = await file.read(buffer, 0, buffer.length, offset + done);
     if (bytesRead === 0) return;

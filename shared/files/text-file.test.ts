@@ -2,7 +2,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { encodings } from '../../test/support/text-encodings.js';
@@ -21,13 +21,13 @@ describe('decodeText', () => {
     expect(decodeText(Buffer.from('\ufeffone\n\ufefftwo\n'))).toBe('one\ntwo\n');
   });
 
-  it('reads a secret of random bytes as UTF-8, even if it starts like UTF-16 or contains CR', () => {
+  it('reads a secret of random bytes as UTF-8, even if it starts like UTF-16 or contains CR', async () => {
     const starts = fc.constantFrom([0x41, 0], [0, 0x41], [0x41, 0x0d]);
     const property = fc.property(starts, fc.uint8Array({ minLength: 30, maxLength: 31 }), (start, rest) => {
       const bytes = Buffer.from([...start, ...rest]);
       expect(decodeText(bytes, { secret: true })).toBe(bytes.toString('utf8'));
     });
-    fc.assert(property, { seed: 1, numRuns: 500 });
+    await fc.assert(property, { seed: 1, numRuns: 500 });
     const marked = Buffer.from('fffe01d8410007', 'hex');
     expect(decodeText(marked, { secret: true })).toBe(marked.toString('utf8'));
   });

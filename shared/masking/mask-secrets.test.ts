@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lastBytes } from '../text.js';
 import { maskFailure, withoutOutput } from './failure-message.js';
@@ -39,8 +39,8 @@ const value = fc.string({ unit, minLength: 4, maxLength: 40 }).filter((each) => 
 /** Returns what is left between the brackets, apart from masks and padding. */
 const rest = (masked: string) => /\(\((.*)\)\)/s.exec(masked)?.[1]?.replaceAll(/\[secret\]|[=\n]|%3D/g, '');
 
-test('masks a value in every encoding, and keeps the text around it', () => {
-  fc.assert(
+test('masks a value in every encoding, and keeps the text around it', async () => {
+  await fc.assert(
     fc.property(value, encoding, (secret, name) => {
       const masked = maskSecrets(`cannot use ((${encode(name, secret)})) today`, ['unrelated-value', secret]);
       expect(masked).toMatch(/^cannot use \(\(.*\)\) today$/s);
@@ -50,8 +50,8 @@ test('masks a value in every encoding, and keeps the text around it', () => {
   );
 });
 
-test.each(['u', 'us', 'usr'])('masks the password of %s in a Basic header', (user) => {
-  fc.assert(
+test.each(['u', 'us', 'usr'])('masks the password of %s in a Basic header', async (user) => {
+  await fc.assert(
     fc.property(value, (secret) => {
       const header = base64(`${user}:${secret}`);
       const left = rest(maskSecrets(`Basic ((${header}))`, [secret])) ?? header;
@@ -61,10 +61,10 @@ test.each(['u', 'us', 'usr'])('masks the password of %s in a Basic header', (use
   );
 });
 
-test('leaves at most a few characters of a value that a size limit has cut', () => {
+test('leaves at most a few characters of a value that a size limit has cut', async () => {
   const long = fc.string({ unit: fc.constantFrom(...'ghjqwxz0189/"'), minLength: 12, maxLength: 30 });
   const name = fc.constantFrom('plain', 'URL', 'JSON', 'base64', 'hex');
-  fc.assert(
+  await fc.assert(
     fc.property(long, name, fc.integer({ min: 1, max: 60 }), (secret, each, length) => {
       const encoded = encode(each, secret);
       const tail = maskSecrets(`${lastBytes(encoded, length)} ~`, [secret]);

@@ -44,7 +44,7 @@ function matchesElements(
   const elements = elementsOf(pattern.toLowerCase());
   let next = 0;
   let star: { readonly next: number; at: number } | undefined;
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const element = elements[next];
     if (element === '*') {
       star = { next: ++next, at };
@@ -84,7 +84,7 @@ export function matchesGlob(glob: string, text: string): boolean {
   let position = 0;
   let afterStar = -1;
   let starEnd = 0;
-  for (let index = 0; index < text.length; ) {
+  for (let index = 0; index < text.length;) {
     if (glob[position] === '*') {
       position += 1;
       afterStar = position;

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { quoteWord, splitWords } from './shell-words.js';
 
@@ -43,10 +43,10 @@ test.each([
   expect(() => splitWords(text)).toThrow(message);
 });
 
-test('handles quotes and backslashes like /bin/sh', () => {
+test('handles quotes and backslashes like /bin/sh', async () => {
   // Only characters that a shell neither expands nor runs.
   const text = fc.string({ unit: fc.constantFrom('a', 'b', ' ', '\t', "'", '"', '\\'), maxLength: 12 });
-  const samples = fc.sample(text, { numRuns: 300, seed: 7 }).flatMap((sample) => {
+  const samples = (await fc.sample(text, { numRuns: 300, seed: 7 })).flatMap((sample) => {
     try {
       return [{ sample, words: splitWords(sample) }];
     } catch {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:tls';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { makeCertificate, type TestCertificateOptions } from '../../test/support/certificates.js';
 import { type Extension, SubjectAlternativeNameExtension } from '../trust/x509.js';
@@ -29,7 +29,7 @@ test('reads a name with separators, quotes or control characters as one unmodifi
   const unit = fc.constantFrom(', ', 'URI:', 'slipway:role:admin', '"', "'", '\\', '\0', '\n', 'é', ' ');
   const names = fc.array(fc.string({ unit, minLength: 1 }), { maxLength: 3 });
   await fc.assert(
-    fc.asyncProperty(names, names, (uris, dns) => expectRoundTrip({ uris, dns })),
+    fc.property(names, names, (uris, dns) => expectRoundTrip({ uris, dns })),
     { seed: 1, numRuns: 40 },
   );
 });

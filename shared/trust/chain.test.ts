@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   faultOf,
@@ -109,7 +109,7 @@ describe('chained token verification', () => {
     const token = await signChained({});
     const characters = fc.constantFrom(...'ABCDabcd0189-_.= \n');
     await fc.assert(
-      fc.asyncProperty(fc.nat({ max: token.length - 1 }), characters, async (index, character) => {
+      fc.property(fc.nat({ max: token.length - 1 }), characters, async (index, character) => {
         fc.pre(token[index] !== character);
         const changed = `${token.slice(0, index)}${character}${token.slice(index + 1)}`;
         expect(await faultOf(() => verifyServerToken(changed, key, issuedAt))).not.toBe('none');
@@ -121,7 +121,7 @@ describe('chained token verification', () => {
   test('throws only TrustError for arbitrary claims', async () => {
     const names = fc.constantFrom('iss', 'tcs', 'jti', 'iat', 'exp', 'issexp', 'collectives', 'permissions');
     await fc.assert(
-      fc.asyncProperty(fc.dictionary(names, fc.jsonValue()), async (overrides) => {
+      fc.property(fc.dictionary(names, fc.jsonValue()), async (overrides) => {
         await faultFor(overrides);
       }),
     );

@@ -1,5 +1,5 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type ChallengeInput, signChallenge, verifyChallenge } from './challenge.js';
 import { rawPublicKey } from './raw-keys.js';
@@ -63,8 +63,10 @@ test.each([
   }
 });
 
-test('returns false for random bytes without throwing', () => {
+test('returns false for random bytes without throwing', async () => {
   const bytes = fc.uint8Array({ minLength: 30, maxLength: 34 });
   const signatures = fc.uint8Array({ minLength: 62, maxLength: 66 });
-  fc.assert(fc.property(bytes, signatures, (key, signature) => !verifyChallenge(input, key, signature)));
+  await fc.assert(
+    fc.property(bytes, signatures, (key, signature) => !verifyChallenge(input, key, signature)),
+  );
 });

@@ -1,5 +1,5 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decryptKey, encryptKey, newX25519Pair, sharedSecret } from './key-transfer.js';
 import { Secret } from './secret.js';
@@ -56,10 +56,10 @@ describe('an encrypted key', () => {
     expect(createPrivateKey({ key: pem, passphrase }).export({ type: 'pkcs1', format: 'pem' })).toBe(plain);
   });
 
-  test('round-trips with any passphrase bytes', () => {
+  test('round-trips with any passphrase bytes', async () => {
     const bytes = fc.uint8Array({ minLength: 32, maxLength: 32 });
     const withNul = bytes.map((value) => Buffer.concat([Buffer.alloc(2), value.subarray(2)]));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(bytes, withNul), (secret) => {
         expect(decryptKey(encryptKey(new Secret(plain), secret), secret).reveal()).toBe(plain);
       }),
@@ -77,10 +77,10 @@ describe('an encrypted key', () => {
     }
   });
 
-  test('yields an RSA key or a TrustError if corrupted', () => {
+  test('yields an RSA key or a TrustError if corrupted', async () => {
     const pem = encryptKey(new Secret(plain), passphrase);
     const [start, end] = [pem.indexOf('\n\n') + 2, pem.lastIndexOf('\n-----END')];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: start, max: end - 1 }),
         fc.constantFrom('A', 'z', '!', '-'),

@@ -1,5 +1,5 @@
 import { createHmac, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { faultOf as faultOfAttempt } from '../../test/support/organization.js';
 import {
@@ -259,7 +259,7 @@ test('rejects any single-character change', async () => {
   expect(await faultOf(token)).toBe('none');
   const characters = fc.constantFrom(...'ABCDabcd0189-_.=+/ \n');
   await fc.assert(
-    fc.asyncProperty(fc.nat({ max: token.length - 1 }), characters, async (index, character) => {
+    fc.property(fc.nat({ max: token.length - 1 }), characters, async (index, character) => {
       fc.pre(token[index] !== character);
       expect(await faultOf(`${token.slice(0, index)}${character}${token.slice(index + 1)}`)).not.toBe('none');
     }),
@@ -283,13 +283,13 @@ test('throws only TrustError for random input', async () => {
     json.map((text) => Buffer.from(text).toString('base64url')),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(part, { maxLength: 4 }), async (parts) => {
+    fc.property(fc.array(part, { maxLength: 4 }), async (parts) => {
       expect(await faultOf(parts.join('.'))).not.toBe('none');
     }),
   );
   // Use a valid signature, so that the random claims are actually parsed.
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.dictionary(fc.constantFrom('cht', 'exp', 'nbf', 'extensions', 'aud', 'x'), fc.jsonValue()),
       async (overrides) => {
         expect(['none', 'CLAIM', 'EXPIRED', 'NOT_YET_VALID']).toContain(

@@ -5,7 +5,7 @@ import {
   type KeyObject,
   X509Certificate,
 } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { FakeClock } from '../../test/support/fakes/fake-clock.js';
 import { BootKeyCache } from './boot-keys.js';
@@ -128,9 +128,9 @@ describe('malformed certificates', () => {
   });
 });
 
-test('rejects modified signatures and random certificates with a TrustError', () => {
+test('rejects modified signatures and random certificates with a TrustError', async () => {
   const signature = signReport(report, one.key);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat({ max: signature.length - 1 }), fc.integer({ min: 1, max: 255 }), (index, change) => {
       const changed = Buffer.from(signature);
       changed[index] = (changed[index] ?? 0) ^ change;
@@ -139,7 +139,7 @@ test('rejects modified signatures and random certificates with a TrustError', ()
       );
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 600 }),
       fc.uint8Array({ maxLength: 100 }),

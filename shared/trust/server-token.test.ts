@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { faultOf, issuedAt, publicOf, seeds, signingToken } from '../../test/support/organization.js';
 import { newKsuid } from './ksuid.js';
@@ -99,7 +99,7 @@ describe('a minted token', () => {
       expiresAt: fc.integer({ min: issuedAt + 1, max: 2 ** 40 }),
     });
     await fc.assert(
-      fc.asyncProperty(arbitraryClaims, async (overrides) => {
+      fc.property(arbitraryClaims, async (overrides) => {
         const token = await issuer.mint({ publicKey: publicOf(seeds.node), ...overrides }, issuedAt);
         expect(await verifyServerToken(token, key, issuedAt)).toMatchObject({
           ...overrides,

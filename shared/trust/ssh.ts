@@ -34,7 +34,7 @@ export function sshStrings(...values: readonly (string | Uint8Array)[]): Buffer 
 /** Decodes as many complete strings as the bytes begin with. */
 export function splitSshStrings(bytes: Buffer): Buffer[] {
   const strings: Buffer[] = [];
-  for (let at = 0; at + 4 <= bytes.length; ) {
+  for (let at = 0; at + 4 <= bytes.length;) {
     const end = at + 4 + bytes.readUInt32BE(at);
     if (end > bytes.length) break;
     strings.push(bytes.subarray(at + 4, end));

@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ekSha256, parseTpmPublic, TpmFormatError } from './tpm.js';
 
@@ -45,7 +45,7 @@ test('rejects every truncated or extended structure', () => {
   }
 });
 
-test('returns a usable key or a TpmFormatError for malformed input', () => {
+test('returns a usable key or a TpmFormatError for malformed input', async () => {
   const splice = fc.tuple(fc.nat(40), fc.nat(3), fc.uint8Array({ maxLength: 3 }));
   const mutated = fc
     .tuple(fc.constantFrom(...bodies), fc.array(splice, { maxLength: 3 }))
@@ -62,5 +62,5 @@ test('returns a usable key or a TpmFormatError for malformed input', () => {
     }
   };
   const inputs = fc.oneof(mutated, mutated, fc.uint8Array(), fc.uint8Array({ size: 'large' }).map(sized));
-  fc.assert(fc.property(inputs, outcomeOf), { seed: 1, numRuns: 1_000 });
+  await fc.assert(fc.property(inputs, outcomeOf), { seed: 1, numRuns: 1_000 });
 });

@@ -273,7 +273,10 @@ function clientOf(address: string, caller: Caller): Client {
   const secured = credentials.createFromSecureContext(createSecureContext(contextOf(caller)), {
     checkServerIdentity: () => undefined,
   });
-  const client = new Client(address, secured, { 'grpc.use_local_subchannel_pool': 1 });
+  const client = new Client(address, secured, {
+    'grpc.use_local_subchannel_pool': 1,
+    'grpc.ssl_target_name_override': 'localhost',
+  });
   onTestFinished(() => client.close());
   return client;
 }

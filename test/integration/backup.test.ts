@@ -13,6 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { create, extract } from 'tar';
 import { expect, test, vi } from 'vitest';
@@ -97,7 +98,7 @@ test('refuses a damaged archive, and changes nothing', async () => {
   writeFileSync(join(cwd, 'site/extra'), '');
   const repack = (names: string[], over = {}) => {
     writeFileSync(join(cwd, 'slipway-backup.json'), JSON.stringify({ ...manifest, ...over }));
-    return create({ cwd, gzip: true }, ['slipway-backup.json', ...names]).concat();
+    return buffer(create({ cwd, gzip: true }, ['slipway-backup.json', ...names]));
   };
   const listing = (over: object) =>
     repack(paths, { files: [...manifest.files, { ...manifest.files[0], ...over }] });

@@ -23,7 +23,6 @@ import { FakeEventLog, plain } from '../support/fakes/fake-event-log.js';
 import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 import { TlsFolder } from '../support/tls-folder.js';
-import { deferred } from './grpc-support.js';
 import { hold, ofService, TestSite } from './tls-support.js';
 
 vi.setConfig({ testTimeout: 90_000 });
@@ -49,7 +48,7 @@ async function setUp(holder = person('operator')) {
   const revoked = new RevokedKeys();
   const time = { aheadMs: 0 };
   const clock = { ...systemClock, now: () => Date.now() + time.aheadMs };
-  const slowPause = deferred<void>();
+  const slowPause = Promise.withResolvers<void>();
   const pause = answering(async ({ message }: { message: string }) => {
     if (message === 'slow') await slowPause.promise;
     return PauseResponse.create();

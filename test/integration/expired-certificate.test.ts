@@ -49,7 +49,10 @@ interface Health {
 
 function healthOf(address: string, channel: ChannelCredentials): Promise<string> {
   const HealthClient = makeGenericClientConstructor(healthService as ServiceDefinition, 'Health');
-  const client = new HealthClient(address, channel, { 'grpc.use_local_subchannel_pool': 1 });
+  const client = new HealthClient(address, channel, {
+    'grpc.use_local_subchannel_pool': 1,
+    'grpc.ssl_target_name_override': 'localhost',
+  });
   return new Promise<string>((resolve, reject) => {
     (client as unknown as Health).check({ service: '' }, (error, reply) =>
       error === null ? resolve(reply.status) : reject(error),

@@ -11,7 +11,7 @@ import { nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/cli
 import { RpcError } from '../../shared/grpc/errors.js';
 import { unary } from '../../shared/grpc/server/handler.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { deferred, startTestServer } from './grpc-support.js';
+import { startTestServer } from './grpc-support.js';
 
 const log = silentLogger();
 
@@ -20,7 +20,7 @@ function identify(client: NodeAgentServiceClient, timeoutMs = 5000): Promise<Ide
 }
 
 test('a call that times out in its handler may have had an effect', async () => {
-  const release = deferred();
+  const release = Promise.withResolvers<void>();
   const { agent } = await startTestServer({
     agent: {
       identify: unary(log, async () => {
@@ -39,7 +39,7 @@ test('a call that times out in its handler may have had an effect', async () => 
 });
 
 test('a call whose connection broke may have had an effect', async () => {
-  const started = deferred();
+  const started = Promise.withResolvers<void>();
   const { server } = await startTestServer({
     agent: {
       identify: unary(log, async (_request, { signal }) => {
@@ -123,7 +123,7 @@ test('an oversized reply fails with RESOURCE_EXHAUSTED and no retry delay', asyn
 });
 
 test('an abort ends a call at once with its reason', async () => {
-  const started = deferred();
+  const started = Promise.withResolvers<void>();
   const { agent } = await startTestServer({
     agent: {
       identify: unary(log, async (_request, { signal }) => {

@@ -15,7 +15,6 @@ import { DirectConnection } from '../../shared/grpc/client/direct/connection.js'
 import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { RpcError, toStatus } from '../../shared/grpc/errors.js';
 import { ipTarget } from '../support/ip-target.js';
-import { deferred } from './grpc-support.js';
 import { startPeer } from './peers.js';
 
 type Answer = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void;
@@ -341,7 +340,7 @@ test('a call that times out at the peer may have had an effect', async () => {
 });
 
 test('an abort ends a call with its reason and cancels the stream', async () => {
-  const held = deferred<ServerHttp2Stream>();
+  const held = Promise.withResolvers<ServerHttp2Stream>();
   const { address } = await serve((stream) => held.resolve(stream));
   const connection = connect(address);
   const aborter = new AbortController();

@@ -14,7 +14,7 @@ import { callUnary } from '../../shared/grpc/client/call.js';
 import { fromServiceError, RpcError } from '../../shared/grpc/errors.js';
 import { type CallContext, serverStream, unary } from '../../shared/grpc/server/handler.js';
 import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
-import { deferred, numbered, numberOf, startTestServer, untilStable } from './grpc-support.js';
+import { numbered, numberOf, startTestServer, untilStable } from './grpc-support.js';
 
 const log = silentLogger();
 const request = WatchNodesRequest.fromPartial({});
@@ -37,7 +37,7 @@ function readAll(stream: ClientReadableStream<WatchNodesResponse>): Promise<{
 }
 
 test('a handler returns its reply and sees the peer, authority and metadata', async () => {
-  const seen = deferred<CallContext>();
+  const seen = Promise.withResolvers<CallContext>();
   const { agent, server } = await startTestServer({
     agent: {
       identify: unary(log, async (_request, context) => {
@@ -57,7 +57,7 @@ test('a handler returns its reply and sees the peer, authority and metadata', as
 });
 
 test('an IPv4-mapped peer address is reported as IPv4', async () => {
-  const seen = deferred<CallContext>();
+  const seen = Promise.withResolvers<CallContext>();
   const { agent } = await startTestServer({
     listen: '[::ffff:127.0.0.1]:0',
     agent: {
@@ -156,8 +156,8 @@ test.each([
   ['cancels', (controller: AbortController) => controller.abort(new Error('no longer needed')), 60_000],
   ['times out', () => {}, 150],
 ])("a handler's signal aborts when the caller %s", async (_what, act, timeoutMs) => {
-  const started = deferred();
-  const reason = deferred<unknown>();
+  const started = Promise.withResolvers<void>();
+  const reason = Promise.withResolvers<unknown>();
   const { agent } = await startTestServer({
     agent: {
       identify: unary(log, async (_request, { signal }) => {
@@ -229,8 +229,8 @@ test('a paused reader blocks the writer and receives every message after resumin
     },
   });
   const stream = discovery.watchNodes(request);
-  const first = deferred();
-  const ended = deferred();
+  const first = Promise.withResolvers<void>();
+  const ended = Promise.withResolvers<void>();
   const numbers: number[] = [];
   stream.on('end', ended.resolve);
   stream.on('data', (response: WatchNodesResponse) => {
@@ -291,7 +291,7 @@ test.each([
 );
 
 test('a blocked write rejects when the reader cancels', async () => {
-  const rejected = deferred<unknown>();
+  const rejected = Promise.withResolvers<unknown>();
   const { discovery } = await startTestServer({
     discovery: {
       watchNodes: serverStream(log, async (_request, _context, write) => {

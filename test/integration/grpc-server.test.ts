@@ -33,7 +33,7 @@ import { ListenError } from '../../shared/net/listen-error.js';
 import { systemLookup } from '../../shared/net/lookup.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { ipTarget } from '../support/ip-target.js';
-import { deferred, numbered, startTestServer, untilStable } from './grpc-support.js';
+import { numbered, startTestServer, untilStable } from './grpc-support.js';
 
 const log = silentLogger();
 routeLibraryLog(log);
@@ -91,7 +91,7 @@ test('health checks cover the server and each service', async () => {
 });
 
 test('stop() sends NOT_SERVING to health watchers, then ends every stream with UNAVAILABLE', async () => {
-  const open = deferred();
+  const open = Promise.withResolvers<void>();
   const { server, discovery } = await startTestServer({
     discovery: {
       watchNodes: serverStream(log, async (_request, { signal }, write) => {
@@ -118,8 +118,8 @@ test('stop() sends NOT_SERVING to health watchers, then ends every stream with U
 });
 
 test('stop() lets in-flight calls finish and rejects new ones', async () => {
-  const started = deferred();
-  const release = deferred();
+  const started = Promise.withResolvers<void>();
+  const release = Promise.withResolvers<void>();
   const { server, agent, discovery } = await startTestServer({
     agent: {
       identify: unary(log, async () => {
@@ -150,7 +150,7 @@ test('stop() lets in-flight calls finish and rejects new ones', async () => {
 });
 
 test('keepalive does not abort an in-flight call during shutdown', async () => {
-  const started = deferred();
+  const started = Promise.withResolvers<void>();
   const { server, agent } = await startTestServer({
     options: { 'grpc.keepalive_time_ms': 100, 'grpc.keepalive_timeout_ms': 50 },
     agent: {
@@ -169,7 +169,7 @@ test('keepalive does not abort an in-flight call during shutdown', async () => {
 });
 
 test('stop() aborts a call and its handler after the grace period', async () => {
-  const started = deferred<CallContext>();
+  const started = Promise.withResolvers<CallContext>();
   const { server, agent } = await startTestServer({
     agent: {
       identify: unary(log, async (_request, context) => {
@@ -218,7 +218,7 @@ test('by default, keepalive detects a dead server within 15 s, and a dead client
 });
 
 test('keepalive detects a dead reader and aborts its handler', async () => {
-  const aborted = deferred<unknown>();
+  const aborted = Promise.withResolvers<unknown>();
   const { server } = await startTestServer({
     options: { 'grpc.keepalive_time_ms': 200, 'grpc.keepalive_timeout_ms': 100 },
     discovery: {

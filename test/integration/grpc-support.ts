@@ -111,21 +111,9 @@ export function numberOf(response: WatchNodesResponse): number {
   return response.message?.$case === 'synced' ? Number(response.message.value.position?.revision ?? -1) : -1;
 }
 
-/** Returns a promise and its resolve function. */
-export function deferred<T = void>(): {
-  readonly promise: Promise<T>;
-  readonly resolve: (value: T) => void;
-} {
-  let resolve: (value: T) => void = () => {};
-  const promise = new Promise<T>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
-}
-
 /** Waits until `read()` stays the same for 20 round trips. */
 export async function untilStable(read: () => number, roundTrip: () => Promise<unknown>): Promise<void> {
-  for (let seen = -1; seen !== read(); ) {
+  for (let seen = -1; seen !== read();) {
     seen = read();
     for (let trip = 0; trip < 20; trip++) await roundTrip();
   }

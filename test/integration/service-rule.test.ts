@@ -4,7 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { readState } from '../../services/agent/control/state-dir.js';
@@ -82,7 +82,7 @@ async function play({ daemons, rounds }: Scenario, playLast = playAndCheck): Pro
 
 test('each service matches the files on disk, or the node reports it', { timeout }, async () => {
   await fc.assert(
-    fc.asyncProperty(scenarios, (scenario) => play(scenario)),
+    fc.property(scenarios, (scenario) => play(scenario)),
     { numRuns: 5 * runs, seed },
   );
 });
@@ -107,7 +107,7 @@ test('a mock node lists the hooks that the agent runs on a machine without files
     const expected = machine.hasNewFiles ? listed : listed.slice(0, ran.length);
     expect(ran).toEqual(expected.map((hook) => hook.replace(/^services\.[ab]/, '')));
   };
-  const property = fc.asyncProperty(scenarios, ({ daemons, rounds }) => {
+  const property = fc.property(scenarios, ({ daemons, rounds }) => {
     const calm = rounds.slice(0, 3).map(({ edits }) => ({
       edits,
       fault: undefined,
@@ -135,7 +135,7 @@ describe('the agent changes in the middle of an activation', { timeout }, () => 
 
   /** The agent is killed in the last round. */
   async function assertLastRound(playLast: (step: invariants.Step) => Promise<void>): Promise<void> {
-    const property = fc.asyncProperty(scenarios, fc.noBias(fc.nat(999)), ({ daemons, rounds }, at) => {
+    const property = fc.property(scenarios, fc.noBias(fc.nat(999)), ({ daemons, rounds }, at) => {
       const killed = (round: Round): Round => ({ ...round, crash: { kind: 'KILL', at } });
       const history = rounds.slice(0, 3).map((round) => ({ ...round, crash: undefined }));
       return play({ daemons, rounds: history }, (step) => playLast({ ...step, round: killed(step.round) }));

@@ -31,7 +31,7 @@ import {
   type TestCertificate,
   type TestCertificateOptions,
 } from '../support/certificates.js';
-import { deferred, numbered, numberOf } from './grpc-support.js';
+import { numbered, numberOf } from './grpc-support.js';
 import { startPeer } from './peers.js';
 import { type Held, hold, ofService } from './tls-support.js';
 
@@ -318,8 +318,8 @@ describe('a CA that is renewed with the same key', () => {
 });
 
 test('a client whose CA is removed during the handshake cannot make calls', async () => {
-  const handshakeStarted = deferred();
-  const gone = deferred();
+  const handshakeStarted = Promise.withResolvers<void>();
+  const gone = Promise.withResolvers<void>();
   const { address } = await startPeer((near) => {
     const far = connectTcp(Number(fixture.address.split(':')[1]), '127.0.0.1');
     onTestFinished(() => void far.destroy());

@@ -25,7 +25,7 @@ import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
 import { defaultRolePatterns } from '../../shared/tls/roles.js';
 import { makeCertificate, type TestCertificate } from '../support/certificates.js';
 import { ipTarget } from '../support/ip-target.js';
-import { deferred, open, startTestServer } from './grpc-support.js';
+import { open, startTestServer } from './grpc-support.js';
 import { ofService, TestSite } from './tls-support.js';
 
 let certificate: TestCertificate;
@@ -150,8 +150,8 @@ test('stop() closes connections that are still in the handshake', async () => {
 });
 
 test('stop() lets in-flight calls finish and does not wait for idle clients', async () => {
-  const entered = deferred();
-  const answer = deferred();
+  const entered = Promise.withResolvers<void>();
+  const answer = Promise.withResolvers<void>();
   const { certificatePem, keyPem, sha256 } = certificate;
   const { server } = await startTestServer({
     agent: {

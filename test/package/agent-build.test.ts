@@ -34,24 +34,30 @@ const serve = async (listener: RequestListener) =>
 
 test('the version is read from the binary, and is unsupported after its last day', () => {
   expect(inspectRuntime(process.execPath, 'LICENSE').version).toBe(process.versions.node);
-  expect(supportWarning('20.20.2', new Date('2026-04-30T23:00Z'))).toBeUndefined();
-  expect(supportWarning('20.20.2', new Date('2026-05-01'))).toContain('end of life on 2026-04-30');
-  expect(supportWarning('18.20.8', new Date('2026-05-01'))).toContain('end of life');
+  expect(supportWarning('22.22.0', new Date('2027-04-30T23:00Z'))).toBeUndefined();
+  expect(supportWarning('22.22.0', new Date('2027-05-01'))).toContain('end of life on 2027-04-30');
   expect(supportWarning('40.0.0', new Date('2026-05-01'))).toBeUndefined();
   expect(supportWarning(undefined, new Date())).toContain('cannot find the version');
 });
+
+test.each(['18.20.8', '20.20.2', '22.14.0'])(
+  'refuses Node.js %s, on which the agent would not start',
+  (old) => {
+    expect(() => inspectRuntime(smallNode(old, 'arm64'), 'LICENSE')).toThrow(`Node.js ${old} is too old`);
+  },
+);
 
 test.skipIf(lacks('dpkg-deb'))(
   'builds with only tar and dpkg-deb, and warns about an old foreign runtime',
   async () => {
     const [bin, out] = [testFolder(), testFolder()];
     for (const name of ['tar', 'gzip', 'dpkg-deb']) symlinkSync(pathOf(name), join(bin, name));
-    const flags = ['--node', smallNode('20.20.2', 'arm64'), '--node-license', 'LICENSE', '--out', out];
+    const flags = ['--node', smallNode('23.11.1', 'arm64'), '--node-license', 'LICENSE', '--out', out];
     expect(await runPackage(flags, { PATH: bin })).toEqual({
       code: 0,
       stdout: `${out}/${tarball('arm64')}\n${out}/${deb('arm64')}\n`,
       stderr: expect.stringMatching(
-        /no \.rpm.*\nwarning: Node.js 20.20.2 reached its end of life.*--pinned-node/,
+        /no \.rpm.*\nwarning: Node.js 23.11.1 reached its end of life.*--pinned-node/,
       ),
     });
     expect(readdirSync(out).toSorted()).toEqual(['SHA256SUMS', ...verifiedFiles(out)]);

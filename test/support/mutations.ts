@@ -1,6 +1,6 @@
 // Generates malformed variants of valid inputs for property tests.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** A fixed seed keeps failures reproducible. FC_SEED selects another. */
 export const seeded = { seed: Number(process.env.FC_SEED ?? 1), numRuns: 1_000 } as const;

@@ -1,6 +1,6 @@
 // Generates small data files, and templates that use `rows` in many ways.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const rowNames = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'] as const;
 export const rowHeader = 'identity,role,rack,cores,spare';

@@ -1,5 +1,5 @@
 import { parse } from 'csv-parse/sync';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { csvHeader, csvRows } from './csv.js';
@@ -29,12 +29,12 @@ test.each([
   ]);
 });
 
-test('yields no formula, whether commas or semicolons separate the cells', () => {
+test('yields no formula, whether commas or semicolons separate the cells', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'=-a ,;"\n\r\t') });
   const property = fc.property(text, text, (message, address) => {
     const csv = csvOf({ message, address });
     const cells = [...parse(csv).flat(), ...csv.split(/[;\t\r\n]/)];
     expect(cells.filter((cell) => /^[\s"]*[=-]/.test(cell))).toEqual([]);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });

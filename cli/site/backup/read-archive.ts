@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { appendFileSync, closeSync, mkdirSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import type { ReadEntry } from 'tar';
+import type { EntryData } from 'tar';
 import type { ReportBytes } from '../../../services/provisioner/offline/restore.js';
 import { errorCode, ignoreErrors, messageOf } from '../../../shared/errors.js';
 import { readRange } from '../../../shared/files/chunks.js';
@@ -13,7 +13,7 @@ import { CommandError } from '../../command-error.js';
 import { type Chunks, isGzip, metered } from '../../files/streams.js';
 import { archivePaths, type Manifest, parseManifest } from './archive.js';
 import { DecryptionError, decrypt, isEncrypted, isEncryptedBackup } from './encryption.js';
-import { readTar, type TarLimits, type TarSource, type TarVisitor } from './tar-file.js';
+import { type ContentSink, readTar, type TarLimits, type TarSource, type TarVisitor } from './tar-file.js';
 
 type ListedFile = Manifest['files'][number];
 
@@ -162,22 +162,23 @@ class ManifestFinder implements TarVisitor {
   found: FoundManifest | undefined;
   isDone = false;
 
-  visit(path: string, entry: ReadEntry): void {
+  visit(path: string, entry: EntryData): ContentSink | undefined {
     const prefix = path.slice(0, -archivePaths.manifest.length);
     const isManifest = basename(path) === archivePaths.manifest && regularTypes.includes(entry.type);
     const isOutermost = this.found === undefined || prefix.length < this.found.prefix.length;
-    if (isManifest && isOutermost) this.#read(prefix, entry);
-    else entry.resume();
+    return isManifest && isOutermost ? this.#read(prefix, entry) : undefined;
   }
 
-  #read(prefix: string, entry: ReadEntry): void {
+  #read(prefix: string, entry: EntryData): ContentSink {
     if (entry.size > maxManifestBytes) throw new Error('its manifest exceeds the limit of 256 MiB');
-    const chunks: Buffer[] = [];
-    entry.on('end', () => {
-      this.found = { prefix, text: Buffer.concat(chunks).toString() };
-      this.isDone = !prefix.split('/').includes(archivePaths.site);
-    });
-    entry.on('data', (chunk) => chunks.push(chunk));
+    const chunks: Uint8Array[] = [];
+    return {
+      write: (chunk) => chunks.push(chunk),
+      end: () => {
+        this.found = { prefix, text: Buffer.concat(chunks).toString() };
+        this.isDone = !prefix.split('/').includes(archivePaths.site);
+      },
+    };
   }
 }
 
@@ -199,10 +200,9 @@ class EntryVerifier implements TarVisitor {
     this.#missing = new Map(files.map((each) => [prefix + each.path, each]));
   }
 
-  visit(path: string, entry: ReadEntry): void {
+  visit(path: string, entry: EntryData): ContentSink | undefined {
     const listed = entry.type === 'Directory' ? undefined : this.#claim(path, entry);
-    if (listed === undefined) entry.resume();
-    else this.#readFile(listed, entry);
+    return listed === undefined ? undefined : this.#readFile(listed, entry);
   }
 
   finish(): void {
@@ -211,7 +211,7 @@ class EntryVerifier implements TarVisitor {
   }
 
   /** Returns the file that an entry holds, or undefined if the entry is to be skipped. */
-  #claim(path: string, { type }: ReadEntry): ListedFile | undefined {
+  #claim(path: string, { type }: EntryData): ListedFile | undefined {
     if (!regularTypes.includes(type)) throw new Error(`its entry ${path} is not a regular file`);
     if (path === this.#prefix + archivePaths.manifest && !this.#hasSeenManifest) {
       this.#hasSeenManifest = true;
@@ -224,7 +224,7 @@ class EntryVerifier implements TarVisitor {
     throw new Error(`its entry ${path} is repeated, or is not in the manifest`);
   }
 
-  #readFile({ path, size, sha256 }: ListedFile, entry: ReadEntry): void {
+  #readFile({ path, size, sha256 }: ListedFile, entry: EntryData): ContentSink {
     if (entry.size !== size) throw new Error(`${path} was altered: its size differs from the manifest's`);
     const target = this.#into === undefined ? undefined : join(this.#into, path);
     if (target !== undefined) {
@@ -232,16 +232,18 @@ class EntryVerifier implements TarVisitor {
       writeFileSync(target, '', { flag: 'wx', mode: 0o600 });
     }
     const hash = createHash('sha256');
-    entry.on('end', () => {
-      if (hash.digest('hex') !== sha256)
-        throw new Error(`${path} was altered: its checksum differs from the manifest's`);
-      this.#missing.delete(this.#prefix + path);
-    });
-    entry.on('data', (chunk) => {
-      hash.update(chunk);
-      if (target !== undefined) appendFileSync(target, chunk);
-      this.#bytes += chunk.length;
-      this.#report?.(this.#bytes, this.#totalBytes);
-    });
+    return {
+      write: (chunk) => {
+        hash.update(chunk);
+        if (target !== undefined) appendFileSync(target, chunk);
+        this.#bytes += chunk.length;
+        this.#report?.(this.#bytes, this.#totalBytes);
+      },
+      end: () => {
+        if (hash.digest('hex') !== sha256)
+          throw new Error(`${path} was altered: its checksum differs from the manifest's`);
+        this.#missing.delete(this.#prefix + path);
+      },
+    };
   }
 }

@@ -1,7 +1,7 @@
 // Reads the entries of a tar file, with or without gzip. The content decides the format, not the file's name.
 
 import type { Gunzip } from 'node:zlib';
-import { Parser, type ReadEntry } from 'tar';
+import { type EntryData, Parser } from 'tar';
 import { type Chunks, gunzip, isGzip, isTar, peek } from '../../files/streams.js';
 
 export interface TarSource {
@@ -10,9 +10,15 @@ export interface TarSource {
   read(): Chunks;
 }
 
+/** Receives the content of one entry. */
+export interface ContentSink {
+  write(chunk: Uint8Array): void;
+  end(): void;
+}
+
 export interface TarVisitor {
-  /** Must consume the entry. `path` has no empty or `.` segments. */
-  visit(path: string, entry: ReadEntry): void;
+  /** Returns undefined to skip the content. `path` has no empty or `.` segments. */
+  visit(path: string, entry: EntryData): ContentSink | undefined;
   /** True ends the reading early. */
   readonly isDone?: boolean;
 }
@@ -81,20 +87,25 @@ function assertMayBeTar(start: Buffer): void {
 async function parse(chunks: Chunks, limits: TarLimits, visitor: TarVisitor): Promise<void> {
   let entries = 0;
   let contentBytes = 0;
-  const visit = (entry: ReadEntry) => {
+  const visit = (entry: EntryData) => {
     entries += 1;
     contentBytes += entry.size;
     if (entries > limits.entries) throw new Error(`it exceeds the limit of ${limits.entries} entries`);
     if (contentBytes > limits.bytes) throw new Error(`it exceeds the limit of ${limits.bytes / 2 ** 30} GiB`);
     const segments = entry.path.split('/').filter((each) => each !== '' && each !== '.');
-    visitor.visit(segments.join('/'), entry);
+    return visitor.visit(segments.join('/'), entry);
   };
-  // The parser calls its listeners synchronously, so `write` throws their errors.
-  const parser = new Parser({ strict: true }).on('entry', visit).on('ignoredEntry', visit);
+  const parser = new Parser({ strict: true });
+  let sink: ContentSink | undefined;
   let bytes = 0;
   for await (const chunk of chunks) {
-    parser.write(chunk);
-    if (visitor.isDone) return;
+    parser.push(chunk);
+    for (let event = parser.next(); event !== undefined; event = parser.next()) {
+      if (event.type === 'entry') sink = visit(event.entry);
+      else if (event.type === 'body') sink?.write(event.data);
+      else if (event.type === 'entryEnd') sink?.end();
+      if (visitor.isDone) return;
+    }
     bytes += chunk.length;
     if (bytes > contentBytes + entries * overheadBytes + trailerBytes)
       throw new Error('it has data outside its entries');

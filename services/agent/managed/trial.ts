@@ -88,7 +88,7 @@ async function resultOf(ended: Promise<string>, { probe, clock, signal }: TrialO
     result = failure;
   });
   const startedAt = clock.monotonic();
-  for (let deadline = startedAt + limitMs; clock.monotonic() < deadline; ) {
+  for (let deadline = startedAt + limitMs; clock.monotonic() < deadline;) {
     await raceAbort(waitAtMost(clock, outageCheckMs, settled), signal);
     if (result !== undefined) return result;
     const outage = await probe();

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Call } from '../../../shared/agent/core/call.js';
 import type { Configuration } from '../../../shared/agent/core/configuration.js';
@@ -118,7 +118,7 @@ describe('random profiles', () => {
   test('A, B and A again leave the same as A alone', { timeout: 600_000 }, async () => {
     const profile = profiles(0o700, 0o755, 0o2750);
     await fc.assert(
-      fc.asyncProperty(profile, profile, async (a, b) => {
+      fc.property(profile, profile, async (a, b) => {
         const node = machine();
         expect(await node.apply(a)).toBeUndefined();
         const expected = node.tree();
@@ -138,7 +138,7 @@ describe('random profiles', () => {
     const profile = profiles(0o700, 0o755, 0o1750);
     const step = fc.tuple(profile, fc.constantFrom('update', 'failure', 'reprovision', 'helper'));
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 4 }), profile, async (history, last) => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 4 }), profile, async (history, last) => {
         const node = machine();
         for (const [each, how] of history) {
           const before = node.tree();

@@ -1,15 +1,15 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { pageOf } from './page.js';
 
 const named = (identity: string) => ({ identity });
 
-test('returns every item once and in order across all pages', () => {
+test('returns every item once and in order across all pages', async () => {
   const names = fc.uniqueArray(fc.string({ minLength: 1, maxLength: 4 }), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(names, fc.integer({ min: 1, max: 20 }), (identities, size) => {
       const seen: string[] = [];
-      for (let after = '', more = true; more; ) {
+      for (let after = '', more = true; more;) {
         const page = pageOf(identities.map(named), after, size);
         expect(page.items.length).toBeLessThanOrEqual(size);
         seen.push(...page.items.map(({ identity }) => identity));

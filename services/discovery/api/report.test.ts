@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NodeReport, ReportType } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import { keyFingerprint, proveNodeKey } from '../../../shared/trust/node-key.js';
@@ -112,8 +112,8 @@ describe('validation names the invalid field', () => {
   });
 });
 
-it('never throws on arbitrary bytes', () => {
-  fc.assert(
+it('never throws on arbitrary bytes', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       const parsed = parseReport(bytes, '');
       if (!parsed.ok) expect(parsed.violations.length).toBeGreaterThan(0);
@@ -122,10 +122,10 @@ it('never throws on arbitrary bytes', () => {
   );
 });
 
-it('never throws on a valid report with one corrupted byte', () => {
+it('never throws on a valid report with one corrupted byte', async () => {
   const bytes = Buffer.from(NodeReport.encode(valid).finish());
   const index = fc.integer({ min: 0, max: bytes.length - 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(index, fc.integer({ min: 0, max: 255 }), (at, value) => {
       const report = Buffer.from(bytes);
       report[at] = value;

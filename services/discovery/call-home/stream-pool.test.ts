@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { StreamPool } from './stream-pool.js';
@@ -39,10 +39,10 @@ test('ends the reservation of a member that does not return', async () => {
   expect(pool.request(3)).toBe(true);
 });
 
-test('gives every member a turn in any order of attempts, although served members ask again at once', () => {
+test('gives every member a turn in any order of attempts, although served members ask again at once', async () => {
   const members = Array.from({ length: 30 }, (_, index) => index);
   const order = fc.shuffledSubarray(members, { minLength: members.length });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 12 }), order, (size, attempts) => {
       const { pool } = poolOf(size);
       const served = new Set<number>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseHostPort } from '../../../shared/net/addresses.js';
 import { mutationsOf, seeded } from '../../../test/support/mutations.js';
@@ -76,7 +76,7 @@ test('limits the number of warnings', () => {
   expect(warnings.slice(20)).toEqual(['and 80 more lines']);
 });
 
-test('returns only dialable targets or a TargetListError for malformed input', () => {
+test('returns only dialable targets or a TargetListError for malformed input', async () => {
   const mutated = mutationsOf(Object.values(lists).map((text) => Buffer.from(text))).map(String);
   const property = fc.property(fc.oneof(mutated, fc.string({ unit: 'binary' })), (text) => {
     let targets: readonly string[] = [];
@@ -87,7 +87,7 @@ test('returns only dialable targets or a TargetListError for malformed input', (
     }
     for (const target of targets) expect(parseHostPort(target).port).toBeGreaterThan(0);
   });
-  fc.assert(property, seeded);
+  await fc.assert(property, seeded);
 });
 
 test.each(['a', '1', ':', 'a.', '[', '1:', 'a-', 'ansible_', '"'])(

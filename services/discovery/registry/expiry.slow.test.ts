@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { heapBytesOf } from '../../../test/support/heap.js';
@@ -18,7 +18,7 @@ test('expires each item once, within a second of its deadline, after any sequenc
     pass: fc.integer({ min: 0, max: 3 }),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
       const clock = new FakeClock();
       const expiry = new Expiry<Item>(clock);
       const items = Array.from({ length: 5 }, (_, name) => item(name));

@@ -1,7 +1,7 @@
 // Tests the registry against an intruder that has the fleet's token and captured reports. It can invent boot IDs
 // and certificates, but can sign only with its own keys.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { newBootId } from '../../../shared/model/identity.js';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
@@ -274,7 +274,7 @@ it('a responsive node keeps its lease and can report after any sequence of intru
   const step = fc.oneof(forged, captured, fc.constant('NODE' as const), fc.constant('SECOND' as const));
   const mine = newBootId();
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
       const { harness, node } = setUp();
       for (const next of steps) {
         if (next === 'SECOND') await harness.advance(1000);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
 import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
@@ -24,7 +24,7 @@ function revisionsOf(events: readonly NodeEvent[]): number[] {
 test('a read returns consecutive events in batches of at most 256, or fails if any were overwritten', async () => {
   const capacities = fc.oneof(fc.integer({ min: 1, max: 8 }), fc.integer({ min: 200, max: 600 }));
   await fc.assert(
-    fc.asyncProperty(capacities, fc.nat(1_500), fc.nat(600), async (capacity, after, behind) => {
+    fc.property(capacities, fc.nat(1_500), fc.nat(600), async (capacity, after, behind) => {
       const log = append(new EventLog('epoch', capacity), after + behind + 1);
       const isRetained = behind < capacity;
       expect(log.holds({ epoch: 'epoch', revision: after })).toBe(isRetained);

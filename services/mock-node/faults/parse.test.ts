@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { effectKinds, type Fault, onlyFor, plainKinds, rpcWords } from './fault.js';
 import { formatFault, formatFaults, parseFault, parseFaults } from './parse.js';
@@ -111,15 +111,15 @@ const someFault: fc.Arbitrary<Fault> = fc
   })
   .map((fault) => ({ ...fault, rpc: onlyFor[fault.effect.kind] ?? fault.rpc }));
 
-test('formatting and parsing a fault round-trips', () => {
-  fc.assert(
+test('formatting and parsing a fault round-trips', async () => {
+  await fc.assert(
     fc.property(someFault, (fault) => {
       expect(parseFault(formatFault(fault))).toEqual(fault);
     }),
   );
 });
 
-test('every item of any text is either parsed or reported as a problem', () => {
+test('every item of any text is either parsed or reported as a problem', async () => {
   const word = fc.oneof(
     fc.constantFrom<string>(
       ...effectKinds,
@@ -135,7 +135,7 @@ test('every item of any text is either parsed or reported as a problem', () => {
     ),
     fc.string({ maxLength: 3 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(word).map((words) => words.join('')),
       (text) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { countsOf, type PersonaWeights, personasOf } from './assignment.js';
 import { misbehaviours } from './misbehaviour.js';
@@ -42,8 +42,8 @@ describe('the nodes of a swarm', () => {
     expect(countsOf(3, { healthy: 0.2, ageing: 0.1 })).toMatchObject({ healthy: 2, ageing: 1 });
   });
 
-  test('each get one persona, and none gets a persona with weight 0', () => {
-    fc.assert(
+  test('each get one persona, and none gets a persona with weight 0', async () => {
+    await fc.assert(
       fc.property(count, weights, (nodes, given) => {
         const counts = countsOf(nodes, given);
         expect(sum(counts)).toBe(nodes);
@@ -55,8 +55,8 @@ describe('the nodes of a swarm', () => {
     );
   });
 
-  test("are within two of each persona's share: one for rounding and one for an unpaired clone", () => {
-    fc.assert(
+  test("are within two of each persona's share: one for rounding and one for an unpaired clone", async () => {
+    await fc.assert(
       fc.property(count, weights, (nodes, given) => {
         const counts = countsOf(nodes, given);
         for (const name of personaNames) {

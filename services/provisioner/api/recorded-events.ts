@@ -50,7 +50,7 @@ export function recordedEvents(
     async *after(sequence, isWanted) {
       await log.refresh();
       const end = log.last;
-      for (let cursor = sequence; cursor < end; ) {
+      for (let cursor = sequence; cursor < end;) {
         const items = await log.read(cursor, batchSize);
         const newest = items.at(-1);
         if (newest === undefined) return;

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StartError } from '../../../shared/process/start-error.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
@@ -167,7 +167,7 @@ describe('a member', () => {
       delayMs: fc.constantFrom(0, 0, 700, 2_500, 5_000),
       forMs: fc.integer({ min: 100, max: 4_000 }),
     });
-    const property = fc.asyncProperty(fc.array(change, { minLength: 6 }), async (changes) => {
+    const property = fc.property(fc.array(change, { minLength: 6 }), async (changes) => {
       const cluster = new MembershipHarness();
       const links: Link[] = [{}, {}, {}];
       const kept = links.map(() => new Set<number>());

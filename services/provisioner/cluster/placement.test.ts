@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { allPartitions } from '../model/partition.js';
 import { candidatesOf, shareOf } from './placement.js';
 
-it('gives every partition to one member, in equal shares, and moves few others if a member leaves', () => {
+it('gives every partition to one member, in equal shares, and moves few others if a member leaves', async () => {
   const lists = fc.uniqueArray(fc.stringMatching(/^[a-z0-9.-]{1,8}$/), { minLength: 2, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(lists, (names) => {
       const all = names.flatMap((name) => [...shareOf(name, names)]);
       expect(all.sort((a, b) => a - b)).toEqual(allPartitions);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compareReleases, isSameRelease } from './release-version.js';
 
@@ -63,8 +63,8 @@ describe('releases', () => {
     fc.string({ maxLength: 12 }),
   );
 
-  it('have a total order', () => {
-    fc.assert(
+  it('have a total order', async () => {
+    await fc.assert(
       fc.property(release, release, release, (a, b, c) => {
         expect(compareReleases(a, a)).toBe(0);
         expect(compareReleases(a, b) + compareReleases(b, a)).toBe(0);

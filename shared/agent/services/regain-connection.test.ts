@@ -9,7 +9,7 @@ function runningAfter(isConnected: (running: Set<string>, hookCount: number) => 
   const running = new Set(names);
   const plan = regainConnection(suspects);
   let hookCount = 0;
-  for (let next = plan.next(); !next.done; ) {
+  for (let next = plan.next(); !next.done;) {
     const step = next.value;
     if (step.action === 'PROBE') {
       next = plan.next(isConnected(running, hookCount) ? 'SUCCEEDED' : 'FAILED');

@@ -90,7 +90,7 @@ function* reload(steps: readonly HookStep[]): Plan {
 /** Passes on a plan's steps, and returns the results of its hooks. A hook that is not configured succeeds without a step. */
 function* collectResults(plan: Plan): Plan<HookResult[]> {
   const results: HookResult[] = [];
-  for (let next = plan.next(); !next.done; ) {
+  for (let next = plan.next(); !next.done;) {
     const step = next.value;
     const outcome = step.action === 'PROBE' || isConfigured(step) ? yield step : 'SUCCEEDED';
     if (step.action !== 'PROBE') results.push({ ...step, outcome });

@@ -32,7 +32,7 @@ export interface StepJournal {
  */
 export async function runPlan(plan: Plan, runner: StepRunner, journal: StepJournal): Promise<HookResult[]> {
   const execution = new Execution(runner, journal);
-  for (let next = plan.next(); !next.done; ) next = plan.next((await execution.perform(next.value)).outcome);
+  for (let next = plan.next(); !next.done;) next = plan.next((await execution.perform(next.value)).outcome);
   return execution.results;
 }
 

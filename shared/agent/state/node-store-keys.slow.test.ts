@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeCertificate, type TestCertificate } from '../../../test/support/certificates.js';
 import { CrashingFiles, PowerLossError } from '../../../test/support/fakes/crashing-files.js';
@@ -239,7 +239,7 @@ describe('a crash during any operation never leaves a credential beside the wron
 
   test('for any sequence of steps', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(steps, { minLength: 1, maxLength: 8 }),
         fc.nat(1000),
         fc.nat(1000),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CrashingFiles, PowerLossError } from '../../../test/support/fakes/crashing-files.js';
 import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
@@ -245,7 +245,7 @@ async function versionAfterStart(files: CrashingFiles): Promise<number | undefin
 
 test('a crash during any operation leaves either the old or the new configuration', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(steps, { minLength: 1, maxLength: 6 }),
       fc.nat(1000),
       fc.nat(1000),

@@ -51,7 +51,7 @@ export class RequestDecoder {
     if (maxMessages === Number.POSITIVE_INFINITY) this.#charge(-this.#returnedBytes);
     this.#returnedBytes = 0;
     const frames: Buffer[] = [];
-    for (let offset = 0; offset < chunk.length; ) {
+    for (let offset = 0; offset < chunk.length;) {
       const copied = chunk.copy(this.#frame ?? this.#prefix, this.#filled, offset);
       offset += copied;
       this.#filled += copied;

@@ -1,6 +1,6 @@
 // The actions of the property test, and the fast-check generators for them.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { RunFeatures } from '../../../services/provisioner/cycle/run/run-context.js';
 import type { FaultPoint } from '../simulation/faults.js';
 

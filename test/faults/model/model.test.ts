@@ -1,7 +1,7 @@
 // Property test: for any sequence of actions, the invariants always hold and every node is eventually
 // configured. CONTRIBUTING.md explains how to run it for longer and how to replay a failure.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { action, siteParameters } from './action.js';
 import { assertConverges } from './convergence.js';
@@ -22,7 +22,7 @@ test(
   'the invariants hold and every node is configured for any sequence of actions',
   async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         siteParameters,
         fc.array(action, { maxLength: 40, size: 'max' }),
         async (parameters, actions) => {

@@ -2,7 +2,7 @@
 // agree, the event log rebuilds each record, and the events' summaries mirror them. FC_RUNS and FC_SEED apply as in
 // model.test.ts.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { getHost } from '../../../services/provisioner/api/get-host.js';
 import { listNodeRecords } from '../../../services/provisioner/api/node-records.js';
@@ -169,7 +169,7 @@ test(
   'the views agree, and the log rebuilds the records, for any history',
   async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         siteParameters,
         fc.array(step, { maxLength: 50, size: 'max' }),
         async (parameters, steps) => {

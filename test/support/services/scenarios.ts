@@ -1,6 +1,6 @@
 // Generates the machines, profiles and faults of the property test for services.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const daemonCount = 3;
 

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Host } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { decodePageToken } from '../../../../shared/grpc/pages.js';
 import { mergePages } from './cluster-hosts.js';
 
-it("pages through all members' hosts once and in order, even if members return short pages", () => {
+it("pages through all members' hosts once and in order, even if members return short pages", async () => {
   const member = fc.record({
     identities: fc.uniqueArray(fc.stringMatching(/^[a-d][a-d0.-]{0,2}$/)),
     maxPage: fc.integer({ min: 1, max: 5 }),
@@ -26,7 +26,7 @@ it("pages through all members' hosts once and in order, even if members return s
     } while (token !== '' && listed.length < 1_000);
     expect(listed).toEqual([...new Set(members.flatMap(({ identities }) => identities))].sort());
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 it("prefers the owner's record of a host that is moving", () => {

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { defaultRolePatterns } from '../../../../shared/tls/roles.js';
 import {
@@ -97,12 +97,12 @@ describe('a certificate with the name of a role', () => {
   });
 });
 
-it('does not throw on damaged certificates or on the largest files', () => {
+it('does not throw on damaged certificates or on the largest files', async () => {
   const damage = fc.property(fc.nat(der.length - 1), fc.nat(255), (at, byte) => {
     const damaged = Buffer.from(der);
     damaged[at] = byte;
     expect(() => check({ certificate: damaged.toString('base64'), ...file(damaged) })).not.toThrow();
   });
-  fc.assert(damage, { seed: 1, numRuns: 300 });
+  await fc.assert(damage, { seed: 1, numRuns: 300 });
   expect(check(file('MIIB'.repeat(4 * 2 ** 20)))).toBeUndefined();
 });

@@ -1,6 +1,6 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { authorityKeyIdOf, importSigningKey, newSerial } from '../../../../shared/trust/issue-certificate.js';
 import * as x509 from '../../../../shared/trust/x509.js';
@@ -51,7 +51,7 @@ test.each(Object.entries(keys))(
     });
     const bothUsages = ['serverAuth', 'clientAuth'] as const;
     const signLeaf = await leafTemplate(Buffer.from(ca.rawData), pair.privateKey, bothUsages);
-    const property = fc.asyncProperty(leaves, async (fields) => {
+    const property = fc.property(leaves, async (fields) => {
       const leaf = { ...fields, serialNumber: newSerial() };
       const publicKey = new x509.PublicKey(leaf.publicKeyPem);
       const { digitalSignature, keyEncipherment } = x509.KeyUsageFlags;

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   alternativeNames,
@@ -39,9 +39,9 @@ function contentOf(pem: string): Buffer {
   return Buffer.from(pem.replace(/.*-----BEGIN [A-Z ]*-----|-----END.*/gs, ''), 'base64');
 }
 
-test('rejects a request with any byte changed', () => {
+test('rejects a request with any byte changed', async () => {
   const change = fc.record({ at: fc.nat(), by: fc.integer({ min: 1, max: 255 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...requests), change, (request, { at, by }) => {
       const changed = Buffer.from(request);
       const offset = at % changed.length;
@@ -63,13 +63,13 @@ test('rejects an RSA-PSS request with any byte changed, including unsigned bytes
   }
 });
 
-test('rejects a truncated or spliced request', () => {
+test('rejects a truncated or spliced request', async () => {
   const splice = fc.record({
     at: fc.nat(),
     length: fc.nat({ max: 40 }),
     insert: fc.uint8Array({ maxLength: 40 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...requests),
       fc.array(splice, { minLength: 1, maxLength: 4 }),
@@ -87,14 +87,14 @@ test('rejects a truncated or spliced request', () => {
   );
 });
 
-test('rejects arbitrary text', () => {
+test('rejects arbitrary text', async () => {
   const marks = fc.constantFrom(
     '-----BEGIN CERTIFICATE REQUEST-----\n',
     '-----END CERTIFICATE REQUEST-----',
     'MII=',
     '\n',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(marks, fc.string({ unit: 'binary' }))), (parts) => {
       expect(accepts(parts.join(''))).toBe(false);
     }),
@@ -116,12 +116,12 @@ test('checks requests with thousands of values quickly', () => {
   expect(accepts(makeCsr({ subject: sequence(...Array.from({ length: 15_000 }, () => set())) }))).toBe(false);
 });
 
-test('returns the same DNS names as OpenSSL', () => {
+test('returns the same DNS names as OpenSSL', async () => {
   const label = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,8}[a-z0-9])?$/);
   const names = fc.array(
     fc.array(label, { minLength: 1, maxLength: 4 }).map((labels) => `${labels.join('.')}.test`),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(names, (dns) => {
       fc.pre(dns.length > 0);
       const csr = makeCsr({ dns });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DenyListError, defaultDenyPatterns, parseDenyList } from './deny-list.js';
 
@@ -102,7 +102,7 @@ test('matches quickly with patterns that cause catastrophic backtracking', () =>
   expect(list.match('x'.repeat(60_000))).toBeUndefined();
 });
 
-test('any pattern either compiles or is reported in a DenyListError', () => {
+test('any pattern either compiles or is reported in a DenyListError', async () => {
   const fragments = fc.constantFrom(
     'a',
     '(',
@@ -120,7 +120,7 @@ test('any pattern either compiles or is reported in a DenyListError', () => {
     '\ud800',
     'é',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(fragments, fc.string()), { maxLength: 8 }), fc.string(), (parts, name) => {
       const pattern = parts.join('');
       try {

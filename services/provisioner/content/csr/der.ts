@@ -116,7 +116,7 @@ function readNode(bytes: Buffer, at: number, depth: number): DerNode {
 
 function readChildren(content: Buffer, depth: number): DerNode[] {
   const children: DerNode[] = [];
-  for (let at = 0; at < content.length; ) {
+  for (let at = 0; at < content.length;) {
     const child = readNode(content, at, depth);
     children.push(child);
     at += child.raw.length;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type JsonValue, parseJson } from './json.js';
 
@@ -76,15 +76,15 @@ test('an error never quotes the text', () => {
   expect(() => parseJson(text)).toThrow(/^(?!.*secret)/);
 });
 
-test('parses valid JSON to the same values as JSON.parse', () => {
-  fc.assert(
+test('parses valid JSON to the same values as JSON.parse', async () => {
+  await fc.assert(
     fc.property(fc.json(), (text) => {
       expect(plain(parseJson(text))).toEqual(withMaps(JSON.parse(text)));
     }),
   );
 });
 
-test('rejects exactly the texts that JSON.parse rejects', () => {
+test('rejects exactly the texts that JSON.parse rejects', async () => {
   const pieces = fc.constantFrom(
     ...[
       '{',
@@ -123,7 +123,7 @@ test('rejects exactly the texts that JSON.parse rejects', () => {
       'undefined',
     ],
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pieces, { maxLength: 9 }), (parts) => {
       const text = parts.join('');
       let ok = true;

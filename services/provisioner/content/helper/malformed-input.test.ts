@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { splitWords, WordsError } from '../../../../shared/process/shell-words.js';
 import { errorOf, mutationsOf, seeded } from '../../../../test/support/mutations.js';
@@ -12,17 +12,17 @@ function expectReplyOrRejection(text: string): void {
   if (error !== undefined) expect(error).toMatchObject({ reason: 'HELPER_INVALID' });
 }
 
-it('parses a mutated helper reply or rejects it as HELPER_INVALID', () => {
+it('parses a mutated helper reply or rejects it as HELPER_INVALID', async () => {
   const path = new URL('../../../../test/vectors/helper-replies.json', import.meta.url);
   const { vectors } = JSON.parse(readFileSync(path, 'utf8')) as { vectors: { stdout: string }[] };
   const replies = mutationsOf(vectors.map(({ stdout }) => Buffer.from(stdout)));
-  fc.assert(
+  await fc.assert(
     fc.property(replies, (bytes) => expectReplyOrRejection(bytes.toString())),
     seeded,
   );
 });
 
-it('parses a helper reply with values of any type or rejects it as HELPER_INVALID', () => {
+it('parses a helper reply with values of any type or rejects it as HELPER_INVALID', async () => {
   const key = fc.constantFrom(
     ...['defer', 'retry_after', 'shutdown', 'msg', 'upgrade', 'configuration', 'server_claims', 'exp'],
     ...['permissions', 'action_policies', 'files', 'path', 'content', 'encoding', 'mode', '__proto__'],
@@ -36,15 +36,15 @@ it('parses a helper reply with values of any type or rejects it as HELPER_INVALI
       fc.array(tie('object'), { maxLength: 2 }),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(object, (reply) => expectReplyOrRejection(JSON.stringify(reply))),
     seeded,
   );
 });
 
-it('splits any text into words that are no longer than it, or throws WordsError', () => {
+it('splits any text into words that are no longer than it, or throws WordsError', async () => {
   const unit = fc.constantFrom(...'a \t\n\r\'"\\$`\0é\ud800');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, maxLength: 60 }), (text) => {
       const error = errorOf(() => splitWords(text));
       if (error === undefined) expect(splitWords(text).join('').length).toBeLessThanOrEqual(text.length);
@@ -54,14 +54,14 @@ it('splits any text into words that are no longer than it, or throws WordsError'
   );
 });
 
-it('decodes a corrupt spawner stream without throwing or reading past its end', () => {
+it('decodes a corrupt spawner stream without throwing or reading past its end', async () => {
   const report = { end: { kind: 'KILLED' }, stderr: 'x', stderrBytes: 1 } as const;
   const stream = Buffer.concat([
     encodeMessage({ type: 'STARTED', pid: 42 }),
     encodeMessage({ type: 'OUTPUT', id: 1, chunk: Buffer.from('{}') }),
     encodeMessage({ type: 'ENDED', id: 1, report }),
   ]);
-  fc.assert(
+  await fc.assert(
     fc.property(mutationsOf([stream]), fc.nat(), (bytes, cut) => {
       const reader = new FrameReader();
       const at = cut % (bytes.length + 1);

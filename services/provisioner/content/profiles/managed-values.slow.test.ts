@@ -1,6 +1,6 @@
 // Tries every source of text in every managed setting, through every Liquid construct that writes output.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.js';
 
@@ -69,7 +69,7 @@ test('every place accepts a plain word, and no other character, by every route',
   const characters = fc.string({ unit: forbiddenCharacters, minLength: 1, maxLength: 3 });
   const place = fc.constantFrom(...Object.values(places));
   await fc.assert(
-    fc.asyncProperty(place, insertions, characters, async (settings, insertion, forbidden) => {
+    fc.property(place, insertions, characters, async (settings, insertion, forbidden) => {
       expect(JSON.stringify(await render(settings(insertion), 'beef'))).toContain('beef');
       await expect(render(settings(insertion), `be${forbidden}ef`)).rejects.toThrow('may have only letters');
     }),

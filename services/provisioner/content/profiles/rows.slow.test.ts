@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   rowCells,
@@ -37,7 +37,7 @@ const plainRows = (table: DataTable) => [...readRows(table, 'text').list];
 
 test('gives each node the same text as an unshared list does', () =>
   fc.assert(
-    fc.asyncProperty(tableCells, rowTemplate, async (cells, template) => {
+    fc.property(tableCells, rowTemplate, async (cells, template) => {
       const table = await tableOf(cells);
       const plain = plainRows(table);
       for (const row of plain)
@@ -48,7 +48,7 @@ test('gives each node the same text as an unshared list does', () =>
 
 test("gives a node the same text from another table if its lookups' digests are equal", () =>
   fc.assert(
-    fc.asyncProperty(tableCells, fc.nat(5), rowCells, rowTemplate, async (cells, at, edited, template) => {
+    fc.property(tableCells, fc.nat(5), rowCells, rowTemplate, async (cells, at, edited, template) => {
       const before = await tableOf(cells);
       const after = await tableOf(cells.toSpliced(at + 1, 1, edited));
       const reader = readRows(before, 'text');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { helperReply } from '../../../../test/support/fakes/fake-helper.js';
 import type { HelperReply } from '../../model/helper.js';
@@ -116,8 +116,8 @@ describe('the expiry', () => {
     });
   });
 
-  test('is at least a minute away and never later than requested', () => {
-    fc.assert(
+  test('is at least a minute away and never later than requested', async () => {
+    await fc.assert(
       fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (exp) => {
         const made = result({ serverClaims: { exp } });
         if (made.kind === 'EXPIRED') return;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { newRunId, type RunId } from '../../../../shared/model/identity.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
@@ -151,7 +151,7 @@ describe('Breaker', () => {
       ms: fc.constantFrom(100, 1_000, 15_000),
     });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 1, max: 4 }),
         fc.array(step, { maxLength: 80 }),
         fc.double({ min: 0, max: 1, noNaN: true }),

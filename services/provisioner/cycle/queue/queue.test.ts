@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Queue } from './queue.js';
 
@@ -38,9 +38,9 @@ describe('the queue', () => {
     expect(takeAll(queue)).toEqual(['a', 'c']);
   });
 
-  it('iterates in dequeue order', () => {
+  it('iterates in dequeue order', async () => {
     const pushes = fc.array(fc.integer({ min: 0, max: 9 }), { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(pushes, fc.integer({ min: 1, max: 60 }), fc.nat({ max: 10 }), (entries, limit, takes) => {
         const queue = new Queue<string>(limit);
         for (const [index, source] of entries.entries()) {
@@ -53,12 +53,12 @@ describe('the queue', () => {
     );
   });
 
-  it('returns each value once, and serves every waiting source before repeating one', () => {
+  it('returns each value once, and serves every waiting source before repeating one', async () => {
     const values = fc.uniqueArray(fc.tuple(fc.integer({ min: 0, max: 5 }), fc.nat({ max: 99 })), {
       selector: ([source, number]) => `${source}/${number}`,
       maxLength: 60,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(values, (entries) => {
         const queue = new Queue<string>(1);
         for (const [source, number] of entries) queue.pushTail(`${source}/${number}`, String(source));

@@ -109,7 +109,7 @@ export class Queue<T> {
       if (entries.size > 1) others.push(entries[Symbol.iterator]());
     }
     for (const source of others) source.next();
-    for (let round = others; round.length > 0; ) {
+    for (let round = others; round.length > 0;) {
       const next: typeof round = [];
       for (const source of round) {
         if (left * 2 <= this.#limit) return;

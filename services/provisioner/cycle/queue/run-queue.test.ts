@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { node } from '../../../../test/support/node-events.js';
 import { type Host, newHost } from './host.js';
@@ -90,14 +90,14 @@ describe('RunQueue', () => {
     expect(takeAll(queue)).toEqual(['b', 'c', 'd', 'e']);
   });
 
-  it('restores the original order, whatever the order in which hosts are put back', () => {
+  it('restores the original order, whatever the order in which hosts are put back', async () => {
     const sources = fc.array(fc.integer({ min: 0, max: 4 }), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         sources,
         fc.integer({ min: 1, max: 30 }),
         fc.nat({ max: 10 }),
-        fc.infiniteStream(fc.nat()),
+        fc.iterator(fc.nat()),
         (of, limit, takes, picks) => {
           const hosts = () => of.map((source, index) => host(`n${index}`, `192.0.2.${source}`));
           const untouched = takeAll(queueOf(limit, hosts(), 0).queue);

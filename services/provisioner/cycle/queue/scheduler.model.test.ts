@@ -1,7 +1,7 @@
 // Property test: the scheduler's invariants hold for any sequence of node events, run outcomes, helper failures, pauses
 // and delays.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { settle } from '../../../../test/support/fakes/fake-clock.js';
 import type { FakeRun } from '../../../../test/support/fakes/fake-runs.js';
@@ -242,7 +242,7 @@ class Simulation extends SchedulerHarness {
 
 it('keeps the scheduler invariants for any sequence of steps', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 60 }), fc.boolean(), async (steps, incumbentAnswers) => {
+    fc.property(fc.array(step, { maxLength: 60 }), fc.boolean(), async (steps, incumbentAnswers) => {
       const simulation = new Simulation(incumbentAnswers);
       for (const action of steps) await simulation.take(action);
       await simulation.drain();

@@ -43,7 +43,7 @@ export function certifiedKey(
 function splitDer(bytes: Buffer, limit: number): X509Certificate[] {
   const certificates: X509Certificate[] = [];
   try {
-    for (let rest = bytes; certificates.length < limit && rest.readUInt16BE() === 0x3082; ) {
+    for (let rest = bytes; certificates.length < limit && rest.readUInt16BE() === 0x3082;) {
       const length = 4 + rest.readUInt16BE(2);
       const certificate = new X509Certificate(rest.subarray(0, length));
       // The getter throws if the key is malformed.

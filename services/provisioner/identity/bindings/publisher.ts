@@ -78,7 +78,7 @@ export class BindingPublisher implements BindingFeed {
     const { bindings, clock, log } = this.#options;
     if (link.isSending) return;
     link.isSending = true;
-    for (let failures = 0; !link.signal.aborted && link.changed.size + link.backlog.length > 0; ) {
+    for (let failures = 0; !link.signal.aborted && link.changed.size + link.backlog.length > 0;) {
       link.refresh ??= clock.setTimer(refreshMs, () => {
         link.refresh = undefined;
         link.backlog = [...bindings.all.keys()];

@@ -14,7 +14,7 @@ export async function openTracer(
   if (endpoint === undefined) return undefined;
   const { createOtlpTracer } = await import('./otlp-tracer.js');
   options.log.info({ event: 'tracing_enabled', collector: new URL(endpoint).origin }, 'exporting traces');
-  return createOtlpTracer(options);
+  return createOtlpTracer(env, options);
 }
 
 /** Returns undefined if tracing is off. Invalid variables turn it off with a warning, so that nodes are still served. */

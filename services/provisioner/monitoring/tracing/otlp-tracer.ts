@@ -16,11 +16,12 @@ import {
   envDetector,
   resourceFromAttributes,
 } from '@opentelemetry/resources';
-import { BasicTracerProvider, BatchSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-base';
+import { BatchSpanProcessor, type SpanExporter, TracerProvider } from '@opentelemetry/sdk-trace';
 import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
 import { productVersion } from '../../../../shared/telemetry/version.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { Span, SpanAttributes, Tracer } from '../../model/trace.js';
+import { attributeCountLimitFrom, batchSettingsFrom, samplerFrom } from './sdk-settings.js';
 
 export interface TracerOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly site: string;
@@ -33,8 +34,8 @@ const maxQueueSize = 16_384;
 /** An unreachable collector delays shutdown by at most this time. */
 const closeTimeoutMs = 2_000;
 
-/** Creates the tracer. The SDK reads the endpoint, headers and sampler from the process's environment. */
-export function createOtlpTracer(options: TracerOptions): Tracer {
+/** Creates the tracer. The SDK reads the exporter's and the resource's variables from the process's environment. */
+export function createOtlpTracer(env: NodeJS.ProcessEnv, options: TracerOptions): Tracer {
   const { site, instance, clock } = options;
   const service = resourceFromAttributes({
     'service.name': 'slipway-provisioner',
@@ -42,14 +43,14 @@ export function createOtlpTracer(options: TracerOptions): Tracer {
     'service.instance.id': instance,
     'slipway.site': site,
   });
-  const provider = new BasicTracerProvider({
+  const exporter = loggingFailures(new OTLPTraceExporter(), options);
+  const provider = new TracerProvider({
     resource: defaultResource()
       .merge(service)
       .merge(detectResources({ detectors: [envDetector] })),
-    spanLimits: { attributeValueLengthLimit: 256 },
-    spanProcessors: [
-      new BatchSpanProcessor(loggingFailures(new OTLPTraceExporter(), options), { maxQueueSize }),
-    ],
+    sampler: samplerFrom(env),
+    spanLimits: { attributeValueLengthLimit: 256, attributeCountLimit: attributeCountLimitFrom(env) },
+    spanProcessors: [new BatchSpanProcessor({ exporter, maxQueueSize, ...batchSettingsFrom(env) })],
   });
   const tracer = provider.getTracer('slipway', productVersion());
   return {

@@ -26,7 +26,7 @@ export async function nextSummary(
   const counts = { events: 0, gaps: 0 };
   const repeatKeys = new Set<string>();
   let { end } = first;
-  for (let page: Message | undefined = first; page?.end.logId === end.logId; ) {
+  for (let page: Message | undefined = first; page?.end.logId === end.logId;) {
     signal.throwIfAborted();
     for (const event of page.events) summary.add(event);
     for (const key of page.events.flatMap((event) => repeatKeyOf(event) ?? [])) repeatKeys.add(key);

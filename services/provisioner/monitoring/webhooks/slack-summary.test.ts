@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { CloudEvent } from './cloud-events.js';
 import { literal } from './slack-literal.js';
@@ -90,7 +90,7 @@ const fragments = [
   ...['\n', '\r\n\r\n', '\u2028', '\u0085', '\u202e', '\u200b', ' ', '\u{1f600}', 'x'.repeat(39)],
 ];
 
-it('keeps all untrusted text in code spans that contain no mention or link', () => {
+it('keeps all untrusted text in code spans that contain no mention or link', async () => {
   const text = fc.array(fc.constantFrom(...fragments), { maxLength: 8 }).map((parts) => parts.join(''));
   const property = fc.property(text, text, text, text, text, (site, name, reason, by, message) => {
     const lines = summarise([event('stepFailed', { reason, by, message }, name)], site).split('\n');
@@ -100,7 +100,7 @@ it('keeps all untrusted text in code spans that contain no mention or link', () 
     ]);
     expect(lines.join(' ')).not.toMatch(/[<>&\u202e\p{Cc}\p{Cs}]|[@#~.\u3002][a-z\d]|:[a-z/]|\]\(/u);
   });
-  fc.assert(property, { seed: 1, numRuns: 500 });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
 it('changes only what it must', () => {

@@ -45,7 +45,7 @@ export interface LogStore {
 
 /** Yields the retained records up to a sequence number, in batches that are not empty. */
 export function* readBatches(log: LogStore, last: number): Generator<StoredRecord[]> {
-  for (let after = log.removed; after < last; ) {
+  for (let after = log.removed; after < last;) {
     const records = log.read(after + 1, 2_000).filter(({ item }) => lastOf(item) <= last);
     const newest = records.at(-1);
     if (newest === undefined) return;

@@ -69,7 +69,7 @@ export async function planPage(plan: ChangePlan, after: string, signal: AbortSig
 
 /** Yields every page. @throws as {@link planPage} does */
 export async function* planPages(plan: ChangePlan, signal: AbortSignal): AsyncGenerator<ChangePage> {
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const page = await planPage(plan, after, signal);
     yield page;
     if (page.isLast) return;

@@ -62,7 +62,7 @@ export class Scope {
     const { filter, skipped } = this.#options;
     if (!needsDiagnosis(filter) && filter.identities === undefined && !skipped?.size) return undefined;
     const names: string[] = [];
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const page = await this.#nodes.list({ ...filter, data: undefined }, after, pageSize);
       names.push(...page.map(({ identity }) => identity).filter((identity) => this.#matchesName(identity)));
       if (page.length < pageSize) return names;

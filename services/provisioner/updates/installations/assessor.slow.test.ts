@@ -1,7 +1,7 @@
 // Compares the stored assessments with a full pass, after random edits, reports and restarts.
 
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
@@ -143,31 +143,25 @@ test('the stored assessments, and a plan that reuses them, equal those of a full
   timeout: 600_000,
 }, async () => {
   const seen = new Set<string>();
-  const property = fc.asyncProperty(
-    template,
-    template,
-    firstMatch,
-    steps,
-    async (web, db, match, history) => {
-      const files = Object.assign(new Files(), { templates: { web, db }, match });
-      const site = await assessedSite(await files.load());
-      for (const each of rowNames) await site.deliver(each);
-      for (const [step, turns] of [...history, [{ kind: 'restart' }, null] as const]) {
-        await apply(step, files, site);
-        site.profiles.current = await files.load();
-        void site.assessor.scan();
-        for (let turn = 0; turn < (turns ?? 0); turn++) await setImmediate();
-        if (turns !== null) continue;
-        expect(await planOf(site, true)).toEqual(await planOf(site, false));
-        await site.settle();
-        for (const record of site.records.all()) {
-          expect({ ...record.assessment, inputs: undefined }).toEqual(await site.assessAfresh(record));
-          expect(site.assessor.isStale(record)).toBe(false);
-          seen.add(record.assessment?.reason ?? record.assessment?.condition ?? '');
-        }
+  const property = fc.property(template, template, firstMatch, steps, async (web, db, match, history) => {
+    const files = Object.assign(new Files(), { templates: { web, db }, match });
+    const site = await assessedSite(await files.load());
+    for (const each of rowNames) await site.deliver(each);
+    for (const [step, turns] of [...history, [{ kind: 'restart' }, null] as const]) {
+      await apply(step, files, site);
+      site.profiles.current = await files.load();
+      void site.assessor.scan();
+      for (let turn = 0; turn < (turns ?? 0); turn++) await setImmediate();
+      if (turns !== null) continue;
+      expect(await planOf(site, true)).toEqual(await planOf(site, false));
+      await site.settle();
+      for (const record of site.records.all()) {
+        expect({ ...record.assessment, inputs: undefined }).toEqual(await site.assessAfresh(record));
+        expect(site.assessor.isStale(record)).toBe(false);
+        seen.add(record.assessment?.reason ?? record.assessment?.condition ?? '');
       }
-    },
-  );
+    }
+  });
   await fc.assert(property, { numRuns: 3 * Number(process.env.FC_RUNS ?? 20), seed: 1 });
   expect([...seen]).toEqual(
     expect.arrayContaining([

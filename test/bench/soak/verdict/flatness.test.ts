@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkFlatness, minReadings, type Tolerance } from './flatness.js';
 
@@ -90,9 +90,9 @@ test('counts a reading after the end as part of the last quarter', () => {
   expect(checkFlatness(late, durationMs, tenth).verdict).toBe('FLAT');
 });
 
-test('noise within the tolerance is FLAT for any base value', () => {
+test('noise within the tolerance is FLAT for any base value', async () => {
   const values = fc.array(fc.double({ min: 0, max: 0.9, noNaN: true }), { minLength: 40, maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.double({ min: 0, max: 1e6, noNaN: true }), values, (base, noise) => {
       const readings = series((quarter, index) => base + (noise[quarter * 10 + index] ?? 0));
       expect(checkFlatness(readings, durationMs, { worse: 'RISES', share: 0, plus: 1 }).verdict).toBe('FLAT');

@@ -153,7 +153,7 @@ export async function eventually(
   check: (seen: Observation) => string[],
 ): Promise<void> {
   const { simulation, site } = scene;
-  for (let passedMs = 0; ; ) {
+  for (let passedMs = 0; ;) {
     expectNoViolations(scene);
     const plans = await complete(scene, scene.operator()?.plan());
     const [first] = accepted(scene).flatMap((monitor) => {
@@ -176,7 +176,7 @@ export async function eventually(
 /** Reads the disks every hour, and at each expiry. */
 export async function expectValidFor(scene: Scene, durationMs: number): Promise<void> {
   const { clock } = scene.simulation;
-  for (const end = clock.now() + durationMs; clock.now() < end; ) {
+  for (const end = clock.now() + durationMs; clock.now() < end;) {
     const expiries = accepted(scene).map(({ node }) => {
       const { problems, expiresAt } = readDisk(node, scene.site, clock.now());
       if (problems.length > 0)

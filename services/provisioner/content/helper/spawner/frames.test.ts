@@ -1,14 +1,14 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeFrame, FrameReader } from './frames.js';
 
-test('reassembles frames from chunks of any size', () => {
+test('reassembles frames from chunks of any size', async () => {
   const frame = fc.record({
     kind: fc.integer({ min: 0, max: 255 }),
     id: fc.integer({ min: 0, max: 2 ** 32 - 1 }),
     payload: fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes)),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(frame), fc.array(fc.integer({ min: 1, max: 30 })), (frames, cuts) => {
       let stream = Buffer.concat(frames.map(({ kind, id, payload }) => encodeFrame(kind, id, payload)));
       const reader = new FrameReader();

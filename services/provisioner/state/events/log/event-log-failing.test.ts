@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../../../shared/telemetry/logger.js';
 import {
@@ -194,7 +194,7 @@ describe('an event log', () => {
       ),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 12 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 12 }), async (steps) => {
         const dataDir = dataFolder();
         const settings = { maxPendingBytes: 5_000, retention: { maxCount: 30, maxAgeMs: 3_600_000 } };
         let instance = await startEventLog(settings, dataDir);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type EventRecord, firstOf, type LogRecord, lastOf } from '../../store/record.js';
 import { PendingEvents } from './pending.js';
@@ -95,7 +95,7 @@ describe('pending events', () => {
     expect(all(failed)).toEqual(['1-3 at 1007', '4', '5']);
   });
 
-  it('always cover every sequence number once, and count exactly the gaps as lost', () => {
+  it('always cover every sequence number once, and count exactly the gaps as lost', async () => {
     const step = fc.oneof(
       fc.record({ kind: fc.constant('add' as const), bytes: fc.integer({ min: 0, max: 900 }) }),
       fc.record({ kind: fc.constant('take' as const), max: fc.integer({ min: 1, max: 6 }) }),
@@ -106,7 +106,7 @@ describe('pending events', () => {
         { kind: 'writeFailed' as const },
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const limit = 2_000;
         const pending = new PendingEvents(limit);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LogItem, Order } from '../../../model/log-reader.js';
 import type { LogStore, NumberSpan } from '../../store/log-store.js';
@@ -82,9 +82,9 @@ describe('the timeline of a node', () => {
     ]);
   });
 
-  it('equals the log without the events of other nodes, for any page size', () => {
+  it('equals the log without the events of other nodes, for any page size', async () => {
     const part = fc.oneof(fc.constantFrom<Part>('a', 'b'), fc.integer({ min: 1, max: 4 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(part), fc.nat({ max: 12 }), fc.integer({ min: 1, max: 5 }), (parts, cut, max) => {
         const items = itemsOf(parts);
         const removed = items.slice(0, cut).map(lastOf).at(-1) ?? 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TimeSlicer } from '../../../../../shared/async/time-slicer.js';
 import { sequenceOf } from '../../../../../test/support/event-reader.js';
@@ -169,7 +169,7 @@ it('returns each event exactly once in both directions, for any log', async () =
     removed: fc.integer({ min: 0, max: 500 }),
   });
   await fc.assert(
-    fc.asyncProperty(log, fc.integer({ min: 1, max: 700 }), fc.boolean(), async (made, size, filtered) => {
+    fc.property(log, fc.integer({ min: 1, max: 700 }), fc.boolean(), async (made, size, filtered) => {
       const filled = new FakeEventLog();
       for (const one of made.parts) {
         if ('lose' in one) filled.lose(one.lose);

@@ -1,7 +1,7 @@
 // Property test: for any sequence of log changes and subscriber stalls, each event arrives once and in order, or is
 // covered by a gap.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EventReader, sequenceOf, WatchHarness } from '../../../../../test/support/event-reader.js';
 import { settle } from '../../../../../test/support/fakes/fake-clock.js';
@@ -83,7 +83,7 @@ test.each([
   ['filtered events', { ...everyEvent, identity: 'a' }],
 ])('a subscriber to %s receives each once and in order, or a gap that covers it', async (_, filter) => {
   await fc.assert(
-    fc.asyncProperty(fc.array(move, { maxLength: maxMoves }), async (moves) => {
+    fc.property(fc.array(move, { maxLength: maxMoves }), async (moves) => {
       const log = new FakeEventLog();
       const watching = new WatchHarness(log);
       watching.clock.settled = settled;

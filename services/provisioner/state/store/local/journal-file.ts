@@ -97,7 +97,7 @@ async function writeLines(file: FileHandle, offset: number, entries: readonly un
         .map(formatLine)
         .join(''),
     );
-    for (let written = 0; written < chunk.length; ) {
+    for (let written = 0; written < chunk.length;) {
       written += (await file.write(chunk, written, chunk.length - written, end + written)).bytesWritten;
     }
     end += chunk.length;

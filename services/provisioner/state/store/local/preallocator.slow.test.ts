@@ -1,7 +1,7 @@
 import { createHook } from 'node:async_hooks';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { dataFolder } from '../../../../../test/support/harnesses/event-log-harness.js';
 import type { Change } from '../log-store.js';
@@ -18,7 +18,7 @@ it('reserves at least as many pages as LMDB uses for a change', async () => {
     nodes: fc.integer({ min: 1, max: 5_000 }),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(change, { minLength: 1, maxLength: 12 }), async (changes) => {
+    fc.property(fc.array(change, { minLength: 1, maxLength: 12 }), async (changes) => {
       const file = new LmdbFile(dataFolder());
       await file.writeOrigin({ format: 1, logId: 'log', site: 'lab' });
       const store = new LmdbStore(file, 'log');

@@ -1,15 +1,15 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Answer, asLine } from './line.js';
 
 /** Every character that a line reader might treat as a line ending. */
 const anyLineBreak = /[\n\v\f\r\x85\u2028\u2029]/;
 
-test('encodes JSON with any formatting as one equivalent line', () => {
+test('encodes JSON with any formatting as one equivalent line', async () => {
   const text = fc.string({
     unit: fc.constantFrom('a', '"', '\\', '\n', '\r', '\u0085', '\u2028', '\u2029', '😀'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(text, text), fc.constantFrom('', '\n', '\r\n', '\t\r'), (object, indent) => {
       const json = JSON.stringify(object, undefined, 1).replaceAll('\n', `\n${indent}`);
       const line = asLine(`${indent}${json}${indent}`);
@@ -39,8 +39,8 @@ function feed(text: string, cuts: readonly number[] = [], limit = 100) {
 }
 
 describe('an answer', () => {
-  test('ends at the first newline for any chunking', () => {
-    fc.assert(
+  test('ends at the first newline for any chunking', async () => {
+    await fc.assert(
       fc.property(
         fc.stringMatching(/^[a-z]{0,9}$/),
         fc.constantFrom('', ' ', '\n', '\r\n \t', 'x', '\n{}', ' \n x'),
