@@ -179,6 +179,7 @@ export async function createApp(
 
   const stopping = sharedAbortController();
   let haveRunsEnded = false;
+  let areRecordsClosed = false;
   const phases = new ShutdownPhases(clock)
     .add('changes', () => publishing?.changes.close())
     .add('rollouts', () => rollouts?.close())
@@ -195,7 +196,10 @@ export async function createApp(
       if (server !== undefined) await provisioner.operatorDirectory?.syncBriefly();
     })
     // The next phase ends the lease, which a member with unfinished runs needs for this write.
-    .add('node records', () => provisioner.records.close())
+    .add('node records', async () => {
+      await provisioner.records.close();
+      areRecordsClosed = true;
+    })
     .add('cluster', () => cluster.close())
     .add('subscribers', () => events.close())
     .add('monitor', () => monitor?.close())
@@ -208,16 +212,23 @@ export async function createApp(
   const stop = async () => {
     stopping.abort();
     const lostBefore = eventLog.status.lost;
+    const abandonedBefore = provisioner.records.abandonedWrites;
     await phases.run(config.shutdown_grace, log);
-    // A run that outlasts its phase cannot publish its result. Unwritten node records do not fail the stop, because
-    // their next owner replays the events.
+    // A run that outlasts its phase cannot publish its result.
     const { lost, uncommittedBytes } = eventLog.status;
     const hasLostEvents = !haveRunsEnded || lost > lostBefore || uncommittedBytes > 0;
-    if (!hasLostEvents && !membership.isHandoverPending) return;
+    // The next owner replays the events, but what nodes report is only in their records.
+    const areRecordsStored = areRecordsClosed && provisioner.records.abandonedWrites === abandonedBefore;
+    if (!hasLostEvents && areRecordsStored && !membership.isHandoverPending) return;
     exitCode = 1;
     log.error(
-      { event: 'stop_incomplete', events_lost: hasLostEvents, handed_over: !membership.isHandoverPending },
-      'the stop lost events, or did not hand over the nodes; check the store and shutdown_grace',
+      {
+        event: 'stop_incomplete',
+        events_lost: hasLostEvents,
+        records_stored: areRecordsStored,
+        handed_over: !membership.isHandoverPending,
+      },
+      'the stop lost events or changes to node records, or did not hand over the nodes; check the store and shutdown_grace',
     );
   };
 

@@ -79,27 +79,25 @@ it('confirms a node whose NODE_CONFIRMED event was still unwritten when its owne
 });
 
 it.each([
-  { exitCode: 0, privilege: 'insert, update on slipway_lab.node_records' },
-  { exitCode: 1, privilege: 'delete on slipway_lab.members' },
-])(
-  'exits with $exitCode if it stops without $privilege, and loses no node',
-  async ({ exitCode, privilege }) => {
-    const { name, url } = await postgres().createDatabase();
-    const [discovery, nodes] = [await startDiscovery(), await startNodes()];
-    const { app, site } = await startMember(url, 'a', { discovery: discovery.address });
-    await expect.poll(() => isServing(app)).toBe(true);
-    await postgres().sql(name, `revoke ${privilege} from slipway`);
-    discovery.send(sighting(nodes, nodes.add('a.example.net')));
-    await site.line(({ event }) => event === 'run_finished');
-    await app.stop();
-    expect(app.exitCode).toBe(exitCode);
+  { cause: { records_stored: false }, privilege: 'insert, update on slipway_lab.node_records' },
+  { cause: { handed_over: false }, privilege: 'delete on slipway_lab.members' },
+])('exits with 1 if it stops without $privilege, and loses no node', async ({ cause, privilege }) => {
+  const { name, url } = await postgres().createDatabase();
+  const [discovery, nodes] = [await startDiscovery(), await startNodes()];
+  const { app, site } = await startMember(url, 'a', { discovery: discovery.address });
+  await expect.poll(() => isServing(app)).toBe(true);
+  await postgres().sql(name, `revoke ${privilege} from slipway`);
+  discovery.send(sighting(nodes, nodes.add('a.example.net')));
+  await site.line(({ event }) => event === 'run_finished');
+  await app.stop();
+  expect(app.exitCode).toBe(1);
+  expect(site.lines).toContainEqual(expect.objectContaining({ event: 'stop_incomplete', ...cause }));
 
-    await postgres().sql(name, `grant ${privilege} to slipway`);
-    await startMember(url, 'b', { discovery: (await startDiscovery()).address });
-    const states = () => postgres().sql(name, 'select state from slipway_lab.node_records');
-    await expect.poll(states).toEqual([{ state: 'AWAITING_CONFIRMATION' }]);
-  },
-);
+  await postgres().sql(name, `grant ${privilege} to slipway`);
+  await startMember(url, 'b', { discovery: (await startDiscovery()).address });
+  const states = () => postgres().sql(name, 'select state from slipway_lab.node_records');
+  await expect.poll(states).toEqual([{ state: 'AWAITING_CONFIRMATION' }]);
+});
 
 it('exits with 1 if it stops after its lease has lapsed, although it has no unwritten events', async () => {
   const { url } = await postgres().createDatabase();

@@ -90,6 +90,7 @@ export class NodeRecords implements EventSink {
   #logId: string;
   #isFailing = false;
   #storeError: string | undefined;
+  #abandonedWrites = 0;
   #isPostponed = false;
   #isClosed = false;
   #listener: SummaryListener | undefined;
@@ -125,6 +126,11 @@ export class NodeRecords implements EventSink {
   /** Like {@link writeError}, but undefined if the write only waits for the cluster lease. */
   get storeError(): string | undefined {
     return this.#storeError;
+  }
+
+  /** The number of times that records were given up or closed after a failed write, which is then not retried. */
+  get abandonedWrites(): number {
+    return this.#abandonedWrites;
   }
 
   /** True while a write takes longer than a reader waits for it, or while there is no cluster lease to write with. */
@@ -230,6 +236,7 @@ export class NodeRecords implements EventSink {
     const dropped = new Set(partitions.filter((partition) => this.#partitions.delete(partition)));
     if (dropped.size === 0) return;
     this.#losses += 1;
+    if (this.#storeError !== undefined) this.#abandonedWrites += 1;
     for (const identity of this.#records.keys()) {
       if (!dropped.has(partitionOf(identity))) continue;
       this.#records.delete(identity);
@@ -281,6 +288,7 @@ export class NodeRecords implements EventSink {
     this.#isClosed = true;
     this.#timer?.cancel();
     await this.flush();
+    if (this.#storeError !== undefined) this.#abandonedWrites += 1;
   }
 
   /** Writes all records again if the log has a new ID, because the store may have gone back in time with the log. */
