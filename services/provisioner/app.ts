@@ -179,7 +179,6 @@ export async function createApp(
 
   const stopping = sharedAbortController();
   let haveRunsEnded = false;
-  let areRecordsClosed = false;
   const phases = new ShutdownPhases(clock)
     .add('changes', () => publishing?.changes.close())
     .add('rollouts', () => rollouts?.close())
@@ -196,10 +195,7 @@ export async function createApp(
       if (server !== undefined) await provisioner.operatorDirectory?.syncBriefly();
     })
     // The next phase ends the lease, which a member with unfinished runs needs for this write.
-    .add('node records', async () => {
-      await provisioner.records.close();
-      areRecordsClosed = true;
-    })
+    .add('node records', () => provisioner.records.close())
     .add('cluster', () => cluster.close())
     .add('subscribers', () => events.close())
     .add('monitor', () => monitor?.close())
@@ -212,13 +208,13 @@ export async function createApp(
   const stop = async () => {
     stopping.abort();
     const lostBefore = eventLog.status.lost;
-    const abandonedBefore = provisioner.records.abandonedWrites;
+    const { unlogged } = provisioner.records;
+    const discardedBefore = unlogged.discarded;
     await phases.run(config.shutdown_grace, log);
     // A run that outlasts its phase cannot publish its result.
     const { lost, uncommittedBytes } = eventLog.status;
     const hasLostEvents = !haveRunsEnded || lost > lostBefore || uncommittedBytes > 0;
-    // The next owner replays the events, but what nodes report is only in their records.
-    const areRecordsStored = areRecordsClosed && provisioner.records.abandonedWrites === abandonedBefore;
+    const areRecordsStored = unlogged.pending === 0 && unlogged.discarded === discardedBefore;
     if (!hasLostEvents && areRecordsStored && !membership.isHandoverPending) return;
     exitCode = 1;
     log.error(

@@ -10,7 +10,6 @@ import { productVersion } from '../telemetry/version.js';
 import { useGroups } from '../tls/groups.js';
 import { parseCommand } from './arguments.js';
 import { limitHeapGrowth } from './heap.js';
-import { exitOnOldNode } from './node-version.js';
 import { warnIfFileLimitLow } from './nofile.js';
 import { type App, runProcess } from './run-process.js';
 
@@ -45,7 +44,6 @@ export async function runService<Config extends ProcessConfig>(
   service: Service<Config>,
   process: NodeJS.Process,
 ): Promise<void> {
-  exitOnOldNode(service.name, process);
   const command = parseCommand(service.name, process.argv.slice(2));
   switch (command.kind) {
     case 'print':

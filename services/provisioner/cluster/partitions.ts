@@ -18,7 +18,7 @@ export interface PartitionHandler {
   stop(partitions: readonly number[]): void;
   /** Returns the stopped partitions that still have an active run. */
   busy(): ReadonlySet<number>;
-  /** Stores the events and the records. A failed write of records does not reject, because the next owner replays the events. */
+  /** Stores the events and the records. A failed write of records does not reject, so that it does not block a handover. */
   flush(): Promise<void>;
   /** Discards the partitions' cached and unwritten state. */
   forget(partitions: readonly number[]): void;

@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { sleep } from '../../../../shared/async/clock.js';
 import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
@@ -389,4 +389,44 @@ it('writes the position with activity at most once a minute, and only if it has 
   expect(await batchAfter({})).toMatchObject({ partitions: allPartitions, position: { sequence: 2 } });
   await clock.advance(60_000);
   expect(await batchAfter({})).toMatchObject({ partitions: [] });
+});
+
+describe('the changes that no event carries', () => {
+  const name = identity('a');
+  const label = (role: string) => (): Change => ({ labels: { role } });
+
+  async function setUpChange(over: Partial<NodeRecordsOptions> = {}) {
+    const { store, start } = setUp();
+    const { records, publish } = await start(over);
+    publish(a.HOST_QUEUED);
+    expect(records.unlogged).toMatchObject({ pending: 0, discarded: 0 });
+    records.update(name, label('web'));
+    return { store, records };
+  }
+
+  it('are pending until a write succeeds, also if other partitions are given up after a failure', async () => {
+    const { store, records } = await setUpChange();
+    vi.spyOn(store, 'write').mockRejectedValueOnce(new StoreError('down'));
+    await records.flush();
+    records.forget(allPartitions.filter((partition) => partition !== partitionOf(name)));
+    expect(records.unlogged).toMatchObject({ pending: 1, discarded: 0 });
+    await records.close();
+    expect(records.unlogged).toMatchObject({ pending: 0, discarded: 0 });
+  });
+
+  it('are discarded with their partition if the lease has lapsed', async () => {
+    const { records } = await setUpChange({ hasLease: () => false });
+    await records.flush();
+    expect(records.unlogged).toMatchObject({ pending: 1, discarded: 0 });
+    records.forget(allPartitions);
+    await records.close();
+    expect(records.unlogged).toMatchObject({ pending: 0, discarded: 1 });
+  });
+
+  it('stay pending if they are made during a write', async () => {
+    const { store, records } = await setUpChange();
+    vi.spyOn(store, 'write').mockImplementationOnce(async () => records.update(name, label('db')));
+    await records.flush();
+    expect(records.unlogged).toMatchObject({ pending: 1, discarded: 0 });
+  });
 });

@@ -1,5 +1,5 @@
 // Keeps the records of the nodes that this process owns in memory, updates them from events, and writes them to the
-// store in batches. Changes that a crash loses are recovered by replaying the event log.
+// store in batches. After a crash, a replay of the event log recovers the changes that events made.
 
 import { type Timer, waitAtMost } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
@@ -23,6 +23,7 @@ import { takenOver } from './changes.js';
 import type { HistoryEvent } from './history.js';
 import { type Change, newRecord, withChange } from './record-change.js';
 import { noteChange, noteRecovery } from './summary.js';
+import { UnloggedChanges } from './unlogged-changes.js';
 
 /** The committed events that records are built from. */
 export interface RecordedEventSource {
@@ -81,6 +82,7 @@ export class NodeRecords implements EventSink {
   #unwritten = new Set<Identity>();
   /** The nodes whose activity is unwritten. Those that are not in `#unwritten` have no other change. */
   #touched = new Set<Identity>();
+  readonly #unlogged = new UnloggedChanges();
   /** The last position that was written, with the monotonic time. */
   #checkpoint: { readonly sequence: number; readonly at: number } | undefined;
   #writing: Promise<void> = Promise.resolve();
@@ -90,7 +92,6 @@ export class NodeRecords implements EventSink {
   #logId: string;
   #isFailing = false;
   #storeError: string | undefined;
-  #abandonedWrites = 0;
   #isPostponed = false;
   #isClosed = false;
   #listener: SummaryListener | undefined;
@@ -128,9 +129,9 @@ export class NodeRecords implements EventSink {
     return this.#storeError;
   }
 
-  /** The number of times that records were given up or closed after a failed write, which is then not retried. */
-  get abandonedWrites(): number {
-    return this.#abandonedWrites;
+  /** Counts the changes that are lost if they are not stored. A node's activity does not count, because it repeats. */
+  get unlogged(): Pick<UnloggedChanges, 'pending' | 'discarded'> {
+    return this.#unlogged;
   }
 
   /** True while a write takes longer than a reader waits for it, or while there is no cluster lease to write with. */
@@ -175,8 +176,11 @@ export class NodeRecords implements EventSink {
   /** Changes a node's record, if it has one. */
   update(identity: Identity, changeOf: (record: NodeRecord) => Change): void {
     const before = this.#records.get(identity);
-    if (before !== undefined)
-      this.#store(before, withChange(before, changeOf(before), this.#options.clock.now()));
+    if (before === undefined) return;
+    const record = withChange(before, changeOf(before), this.#options.clock.now());
+    this.#store(before, record);
+    // Most check-ins leave the record out of `#unwritten`, which saves a second comparison.
+    if (this.#unwritten.has(identity) && !differsOnlyInActivity(before, record)) this.#unlogged.add(identity);
   }
 
   /** Like {@link update}, but creates the record if necessary. */
@@ -236,12 +240,12 @@ export class NodeRecords implements EventSink {
     const dropped = new Set(partitions.filter((partition) => this.#partitions.delete(partition)));
     if (dropped.size === 0) return;
     this.#losses += 1;
-    if (this.#storeError !== undefined) this.#abandonedWrites += 1;
     for (const identity of this.#records.keys()) {
       if (!dropped.has(partitionOf(identity))) continue;
       this.#records.delete(identity);
       this.#unwritten.delete(identity);
       this.#touched.delete(identity);
+      this.#unlogged.discard(identity);
     }
   }
 
@@ -288,7 +292,6 @@ export class NodeRecords implements EventSink {
     this.#isClosed = true;
     this.#timer?.cancel();
     await this.flush();
-    if (this.#storeError !== undefined) this.#abandonedWrites += 1;
   }
 
   /** Writes all records again if the log has a new ID, because the store may have gone back in time with the log. */
@@ -378,6 +381,7 @@ export class NodeRecords implements EventSink {
       .flatMap((identity) => this.#records.get(identity) ?? []);
     this.#unwritten = new Set();
     this.#touched = new Set();
+    const markStored = this.#unlogged.beginWrite();
     try {
       if (identities.size > 0 || touched.length > 0) {
         const records = [...identities].flatMap((identity) => this.#records.get(identity) ?? []);
@@ -399,6 +403,7 @@ export class NodeRecords implements EventSink {
         if (this.#isFailing) log.info({ event: 'node_records_recovered' }, 'node records are writable again');
         this.#isFailing = false;
       }
+      markStored();
       this.#storeError = undefined;
       this.#isPostponed = false;
     } catch (error) {
@@ -429,7 +434,7 @@ export class NodeRecords implements EventSink {
   /** Writes a cancelled batch for the remaining partitions: at once, or when the lease is valid again. */
   async #repeatWrite(): Promise<void> {
     if (this.#hasLease) return await this.#write();
-    // The membership logs the lapse. If the member has left, the next owner replays its events.
+    // The membership logs the lapse.
     this.#isPostponed = true;
     this.#schedule(lingerMs);
   }
