@@ -212,8 +212,7 @@ export async function createApp(
     const discardedBefore = unlogged.discarded;
     await phases.run(config.shutdown_grace, log);
     // A run that outlasts its phase cannot publish its result.
-    const { lost, uncommittedBytes } = eventLog.status;
-    const hasLostEvents = !haveRunsEnded || lost > lostBefore || uncommittedBytes > 0;
+    const hasLostEvents = !haveRunsEnded || eventLog.status.lost > lostBefore || eventLog.hasUnwritten;
     const areRecordsStored = unlogged.pending === 0 && unlogged.discarded === discardedBefore;
     if (!hasLostEvents && areRecordsStored && !membership.isHandoverPending) return;
     exitCode = 1;

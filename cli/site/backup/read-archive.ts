@@ -212,7 +212,10 @@ class EntryVerifier implements TarVisitor {
 
   /** Returns the file that an entry holds, or undefined if the entry is to be skipped. */
   #claim(path: string, { type }: EntryData): ListedFile | undefined {
-    if (!regularTypes.includes(type)) throw new Error(`its entry ${path} is not a regular file`);
+    if (!regularTypes.includes(type))
+      throw new Error(
+        `its entry ${path || '.'} is not a regular file; extract it, and pack it again with "tar --hard-dereference -czf"`,
+      );
     if (path === this.#prefix + archivePaths.manifest && !this.#hasSeenManifest) {
       this.#hasSeenManifest = true;
       return undefined;

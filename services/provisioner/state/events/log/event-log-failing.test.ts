@@ -162,6 +162,19 @@ describe('an event log that cannot be written', () => {
     expect(numbers(await events.read(0, 10))).toEqual(['WRITE_FAILED 1-2']);
   });
 
+  it.each([0, 1_000, 60_000])(
+    'has unwritten events after a close, if writes have failed for %d ms',
+    async (ms) => {
+      const { events, clock, disk, publish } = await startEventLog();
+      expect(events.hasUnwritten).toBe(false);
+      disk.isFull = true;
+      publish(2);
+      await clock.advance(ms);
+      await events.close();
+      expect(events.hasUnwritten).toBe(true);
+    },
+  );
+
   it('closes and logs the number of unwritten events', async () => {
     const errors: object[] = [];
     const log = { ...silentLogger(), error: (fields: object) => void errors.push(fields) };

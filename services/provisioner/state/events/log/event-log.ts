@@ -106,6 +106,10 @@ export class EventLog implements EventStore {
     return this.#last;
   }
 
+  get hasUnwritten(): boolean {
+    return this.#pending.size > 0;
+  }
+
   get status(): EventLogStatus {
     return {
       logId: this.logId,
@@ -176,7 +180,7 @@ export class EventLog implements EventStore {
     await this.#flushing;
     await this.#flush();
     this.#timer?.cancel();
-    if (this.#pending.size > 0) {
+    if (this.hasUnwritten) {
       const unwritten = this.#lastAssigned - this.#last;
       this.#options.log.error(
         { event: 'event_log_close_incomplete', unwritten, why: this.#error },

@@ -62,6 +62,10 @@ export class SharedEventLog implements EventStore {
     return this.#head.last;
   }
 
+  get hasUnwritten(): boolean {
+    return this.#writer.unwritten > 0;
+  }
+
   get status(): EventLogStatus {
     const { outage } = this.health;
     return {

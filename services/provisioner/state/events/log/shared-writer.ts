@@ -70,7 +70,7 @@ export class SharedWriter {
   }
 
   async flush(): Promise<void> {
-    if (this.#unwritten === 0) return;
+    if (this.unwritten === 0) return;
     if (this.#closed) throw new StoreError('the event log is closed');
     await this.#waiters.wait(this.#buffer.added);
   }
@@ -82,14 +82,14 @@ export class SharedWriter {
     this.#pacer.skipWait();
     await this.#writing;
     await this.#write();
-    if (this.#unwritten === 0) return;
+    if (this.unwritten === 0) return;
     this.#options.log.error(
-      { event: 'event_log_close_incomplete', unwritten: this.#unwritten, why: this.#health.outage },
+      { event: 'event_log_close_incomplete', unwritten: this.unwritten, why: this.#health.outage },
       'the event log was closed with unwritten events, which are lost',
     );
   }
 
-  get #unwritten(): number {
+  get unwritten(): number {
     return this.#buffer.added - this.#buffer.written;
   }
 
@@ -111,7 +111,7 @@ export class SharedWriter {
   }
 
   #wake(): void {
-    if (this.#writing !== undefined || this.#retry !== undefined || this.#closed || this.#unwritten === 0)
+    if (this.#writing !== undefined || this.#retry !== undefined || this.#closed || this.unwritten === 0)
       return;
     this.#writing = new Promise<void>((resolve) => this.#pacer.next(() => resolve(this.#write()))).then(
       () => {
