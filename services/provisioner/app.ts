@@ -208,12 +208,14 @@ export async function createApp(
   const stop = async () => {
     stopping.abort();
     const lostBefore = eventLog.status.lost;
-    const { unlogged } = provisioner.records;
-    const discardedBefore = unlogged.discarded;
+    const { records } = provisioner;
+    const discardedBefore = records.unlogged.discarded;
     await phases.run(config.shutdown_grace, log);
     // A run that outlasts its phase cannot publish its result.
     const hasLostEvents = !haveRunsEnded || eventLog.status.lost > lostBefore || eventLog.hasUnwritten;
-    const areRecordsStored = unlogged.pending === 0 && unlogged.discarded === discardedBefore;
+    const { pending, discarded } = records.unlogged;
+    const areRecordsStored =
+      records.storeError === undefined && pending === 0 && discarded === discardedBefore;
     if (!hasLostEvents && areRecordsStored && !membership.isHandoverPending) return;
     exitCode = 1;
     log.error(

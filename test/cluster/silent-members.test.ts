@@ -82,3 +82,19 @@ it('writes the gap later if the log cannot be written', async () => {
   await expect.poll(() => successor.beat().then(() => successor.events.last)).toBe(2);
   expect((await successor.events.read(0, 10)).map(({ kind }) => kind).sort()).toEqual(['EVENT', 'GAP']);
 });
+
+it.each([true, false])(
+  'writes a pending gap on close, or counts it as unwritten (writable: %s)',
+  async (isWritable) => {
+    const { sql, start, expire } = await setUp();
+    await start('a');
+    await expire('a');
+    await sql('revoke insert on slipway_lab.events from slipway');
+    const successor = await start('a');
+    await successor.beat();
+    if (isWritable) await sql('grant insert on slipway_lab.events to slipway');
+    await successor.close();
+    expect(successor.events.hasUnwritten).toBe(!isWritable);
+    expect((await sql('select 1 from slipway_lab.events')).length > 0).toBe(isWritable);
+  },
+);

@@ -214,7 +214,7 @@ class EntryVerifier implements TarVisitor {
   #claim(path: string, { type }: EntryData): ListedFile | undefined {
     if (!regularTypes.includes(type))
       throw new Error(
-        `its entry ${path || '.'} is not a regular file; extract it, and pack it again with "tar --hard-dereference -czf"`,
+        `its entry ${path || '.'} is not a regular file; extract the archive, and pack it again with "tar --hard-dereference -chzf"`,
       );
     if (path === this.#prefix + archivePaths.manifest && !this.#hasSeenManifest) {
       this.#hasSeenManifest = true;

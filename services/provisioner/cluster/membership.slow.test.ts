@@ -136,6 +136,20 @@ describe('a member', () => {
     expect(working(a)).toEqual(share('a', 'a', 'b'));
   });
 
+  it('starts no work on partitions whose restore ends after it has begun to leave', async () => {
+    const restored = Promise.withResolvers<void>();
+    const started: number[] = [];
+    const { clock, a, b } = await pair({
+      restore: () => restored.promise,
+      start: (partitions) => void started.push(...partitions),
+    });
+    a.beginLeaving();
+    restored.resolve();
+    await clock.advance(2 * leaseMs);
+    expect(started).toEqual([]);
+    expect(working(b)).toEqual(allPartitions);
+  });
+
   it('hands over its partitions if it loses discovery for long', async () => {
     let canWork = true;
     const { clock, a, b } = await pair({ canWork: () => canWork });

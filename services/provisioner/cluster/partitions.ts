@@ -33,6 +33,7 @@ export class Partitions {
   readonly #phases = new Map<number, Phase>();
   /** Partitions whose restore is in progress, which may have been lost since. */
   readonly #restoring = new Set<number>();
+  #wanted: ReadonlySet<number> = new Set();
   #isFlushing = false;
 
   /** @param changed called when partitions have become owned or ready for release */
@@ -80,6 +81,7 @@ export class Partitions {
 
   /** Starts handing over the owned partitions that are not wanted. */
   drain(wanted: ReadonlySet<number>): void {
+    this.#wanted = wanted;
     const surplus = this.owned.filter((partition) => !wanted.has(partition));
     this.#move(surplus, 'DRAINING');
     if (surplus.length > 0) this.#handler.stop(surplus);
@@ -124,7 +126,10 @@ export class Partitions {
     const kept = partitions.filter((partition) => this.#phases.get(partition) === 'RESTORING');
     if (kept.length === 0) return;
     this.#move(kept, 'OWNED');
-    this.#handler.start(kept);
+    // The member may have begun to leave during the restore.
+    this.drain(this.#wanted);
+    const owned = kept.filter((partition) => this.isOwned(partition));
+    if (owned.length > 0) this.#handler.start(owned);
     this.#changed();
   }
 

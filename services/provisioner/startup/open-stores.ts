@@ -163,6 +163,8 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
     export: (sink) => flushBeforeRead(events, clock).then(() => exportDatabase(postgres.database, sink)),
     close: async () => {
       closing.abort();
+      // No other member may know of the gap. The event log writes it, or counts it as unwritten.
+      if (gaps.hasUnwritten) events.appendGap();
       await events.close();
       await highWaterMark.close();
       await Promise.all([ownership.close(), postgres.close()]);

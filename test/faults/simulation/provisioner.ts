@@ -194,6 +194,7 @@ export class SimulatedProvisioner {
             options.events.publish(event);
             storage?.append(event, instance, clock.now());
           },
+          hasUnwritten: false,
           status: { logId: '', first: 0, last: 0, uncommittedBytes: 0, failing: false, error: '', lost: 0 },
         },
         pauseStore,

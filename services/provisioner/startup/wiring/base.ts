@@ -45,7 +45,7 @@ export interface Dependencies {
   readonly trust: Trust;
   readonly profiles?: ProfileSource | undefined;
   readonly tracer?: Tracer | undefined;
-  readonly eventLog: Pick<EventStore, 'publish' | 'status' | 'appendGap'>;
+  readonly eventLog: Pick<EventStore, 'publish' | 'status' | 'hasUnwritten' | 'appendGap'>;
   readonly pauseStore: PauseStore;
   readonly database?: DatabaseHealth | undefined;
   readonly recordStore: NodeRecordStore;

@@ -158,7 +158,7 @@ export function createWork(
       },
     },
     eventLog: {
-      hasUnwritten: () => eventLog.status.uncommittedBytes > 0,
+      hasUnwritten: () => eventLog.hasUnwritten,
       appendGap: () => eventLog.appendGap?.(),
     },
     canWork: () => fitness.canWork(),

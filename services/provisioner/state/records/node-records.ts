@@ -129,7 +129,7 @@ export class NodeRecords implements EventSink {
     return this.#storeError;
   }
 
-  /** Counts the changes that are lost if they are not stored. A node's activity does not count, because it repeats. */
+  /** Counts the nodes with changes that no event carries. Activity is left out, because the next check-in replaces it. */
   get unlogged(): Pick<UnloggedChanges, 'pending' | 'discarded'> {
     return this.#unlogged;
   }
@@ -179,7 +179,7 @@ export class NodeRecords implements EventSink {
     if (before === undefined) return;
     const record = withChange(before, changeOf(before), this.#options.clock.now());
     this.#store(before, record);
-    // Most check-ins leave the record out of `#unwritten`, which saves a second comparison.
+    // The first test is cheap, and excludes most check-ins.
     if (this.#unwritten.has(identity) && !differsOnlyInActivity(before, record)) this.#unlogged.add(identity);
   }
 

@@ -3,7 +3,7 @@
 import type { Identity } from '../../../../shared/model/identity.js';
 
 export class UnloggedChanges {
-  /** The number of each node's last change. */
+  /** The sequence number of each node's last change. */
   readonly #pending = new Map<Identity, number>();
   #last = 0;
   #discarded = 0;

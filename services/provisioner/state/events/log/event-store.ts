@@ -8,7 +8,7 @@ import type { EventLogStatus } from './status.js';
 /** `publish` never blocks. Readers see an event once it is durable. */
 export interface EventStore extends EventSink, EventLogReader {
   readonly status: EventLogStatus;
-  /** True until every published event is committed, as itself or as a gap. A gap has no bytes in `status`. */
+  /** True while an event or a gap is buffered. `status.uncommittedBytes` leaves out the gaps. */
   readonly hasUnwritten: boolean;
   /** Only in a shared log: records a gap after the events that were published so far. */
   appendGap?(): void;

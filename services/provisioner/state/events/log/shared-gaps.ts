@@ -12,11 +12,16 @@ export class SilentMemberGaps {
   /** By instance ID and last heartbeat, because a process that returns can go silent again. */
   readonly #known = new Set<string>();
   readonly #unwritten = new Set<SilentMember>();
+  #writesInFlight = 0;
 
   constructor(store: Pick<SharedLogStore, 'append'>, clock: Clock, log: Pick<Logger, 'warn'>) {
     this.#store = store;
     this.#clock = clock;
     this.#log = log;
+  }
+
+  get hasUnwritten(): boolean {
+    return this.#unwritten.size > 0 || this.#writesInFlight > 0;
   }
 
   /** Call it after every heartbeat, even with no members: it also repeats the writes that failed. */
@@ -31,6 +36,7 @@ export class SilentMemberGaps {
 
   async #write(member: SilentMember): Promise<void> {
     this.#unwritten.delete(member);
+    this.#writesInFlight += 1;
     try {
       // The number of lost events is unknown. Every member sends the same writer and batch, so one gap is stored.
       const gap = { kind: 'GAP', at: this.#clock.now(), count: 1 } as const;
@@ -42,6 +48,8 @@ export class SilentMemberGaps {
     } catch {
       // The event log reports the outage.
       this.#unwritten.add(member);
+    } finally {
+      this.#writesInFlight -= 1;
     }
   }
 }
