@@ -212,7 +212,11 @@ export async function createApp(
     const discardedBefore = records.unlogged.discarded;
     await phases.run(config.shutdown_grace, log);
     // A run that outlasts its phase cannot publish its result.
-    const hasLostEvents = !haveRunsEnded || eventLog.status.lost > lostBefore || eventLog.hasUnwritten;
+    const hasLostEvents =
+      !haveRunsEnded ||
+      eventLog.status.lost > lostBefore ||
+      eventLog.hasUnwritten ||
+      storeProbe.checkForLoss();
     const { pending, discarded } = records.unlogged;
     const areRecordsStored =
       records.storeError === undefined && pending === 0 && discarded === discardedBefore;

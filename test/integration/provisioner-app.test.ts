@@ -184,3 +184,27 @@ describe('a stop', () => {
     await site.line(({ msg, identity }) => msg === 'run finished: PROVISIONED' && identity === late.identity);
   });
 });
+
+describe('a provisioner whose data_dir is lost', () => {
+  it.each([
+    ['deleted', (dataDir: string) => rmSync(dataDir, { recursive: true })],
+    [
+      'replaced by a copy',
+      (dataDir: string) => {
+        cpSync(dataDir, `${dataDir}.copy`, { recursive: true });
+        rmSync(dataDir, { recursive: true });
+        cpSync(`${dataDir}.copy`, dataDir, { recursive: true });
+      },
+    ],
+  ])('exits with 1 if it was %s', async (_how, lose) => {
+    const site = new Site();
+    const dataDir = join(site.folder, 'lost');
+    const app = await site.start([(await startDiscovery()).address], { data_dir: dataDir });
+    lose(dataDir);
+    await app.stop();
+    expect(app.exitCode).toBe(1);
+    expect(site.lines).toContainEqual(
+      expect.objectContaining({ event: 'stop_incomplete', events_lost: true }),
+    );
+  });
+});

@@ -33,6 +33,7 @@ export class Partitions {
   readonly #phases = new Map<number, Phase>();
   /** Partitions whose restore is in progress, which may have been lost since. */
   readonly #restoring = new Set<number>();
+  /** The partitions that this member should own, as of the last {@link drain}. */
   #wanted: ReadonlySet<number> = new Set();
   #isFlushing = false;
 

@@ -163,7 +163,7 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
     export: (sink) => flushBeforeRead(events, clock).then(() => exportDatabase(postgres.database, sink)),
     close: async () => {
       closing.abort();
-      // No other member may know of the gap. The event log writes it, or counts it as unwritten.
+      // This may be the only member that knows of the gap. If the event log cannot write it either, the stop fails.
       if (gaps.hasUnwritten) events.appendGap();
       await events.close();
       await highWaterMark.close();

@@ -17,7 +17,7 @@ export const problemKinds = {
   ],
   STORE_UNWRITABLE: [
     'CRITICAL',
-    'Free space in `data_dir` or, in a cluster, check the database. If that has lost its data, stop the members and run `slipway restore`.',
+    'Free space in `data_dir` or, in a cluster, check the database. If the store has lost its data, stop the provisioners and run `slipway restore`.',
   ],
   SIGNER_UNAVAILABLE: ['CRITICAL', 'Repair the signer or replace its file. No restart is needed.'],
   FILE_INVALID: ['WARNING', 'Replace the file. The provisioner reloads it without a restart.'],

@@ -1,8 +1,11 @@
-// Detects a full disk and failed writes of the keyed store, and their end, even if the site is idle.
+// Detects a full disk, a deleted `data_dir` and failed writes of the keyed store, and their end, even if the site is idle.
 
+import { existsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { z } from 'zod';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
+import { copyIdOf } from '../../state/store/local/copy-id.js';
+import { logFolderOf } from '../../state/store/local/open.js';
 import { StoreError } from '../../state/store/log-store.js';
 import { siteEntry } from '../../state/store/space.js';
 
@@ -13,6 +16,8 @@ export class StoreProbe {
   /** The keyed store, with its writes observed. */
   readonly keyed: KeyedStore;
   readonly #dataDir: string | undefined;
+  readonly #copyId: string | undefined;
+  #lossError: string | undefined;
   #writeError: string | undefined;
   #diskError: string | undefined;
 
@@ -23,6 +28,7 @@ export class StoreProbe {
       throw error;
     };
     this.#dataDir = dataDir;
+    this.#copyId = dataDir && copyIdOf(logFolderOf(dataDir));
     this.keyed = {
       get: (...args) => store.get(...args),
       load: (...args) => store.load(...args),
@@ -36,11 +42,21 @@ export class StoreProbe {
   }
 
   get error(): string | undefined {
-    return this.#writeError ?? this.#diskError;
+    return this.#lossError ?? this.#writeError ?? this.#diskError;
+  }
+
+  /** Returns true if the event log's folder was deleted or replaced. Writes to its open files still succeed, but are lost. */
+  checkForLoss(): boolean {
+    if (this.#dataDir === undefined) return false;
+    const folder = logFolderOf(this.#dataDir);
+    const isIntact = existsSync(folder) && (this.#copyId === undefined || copyIdOf(folder) === this.#copyId);
+    this.#lossError = isIntact ? undefined : `${folder} was deleted or replaced, so new changes are lost`;
+    return !isIntact;
   }
 
   /** Checks the free space and, after a failure, tries a write. @throws the store's error */
   async poll(): Promise<void> {
+    this.checkForLoss();
     const disk = this.#dataDir && (await statfs(this.#dataDir).catch(() => undefined));
     // Some file systems report no size.
     const isFull = disk && disk.blocks > 0 && disk.bavail === 0;

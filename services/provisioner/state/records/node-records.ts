@@ -179,7 +179,7 @@ export class NodeRecords implements EventSink {
     if (before === undefined) return;
     const record = withChange(before, changeOf(before), this.#options.clock.now());
     this.#store(before, record);
-    // The first test is cheap, and excludes most check-ins.
+    // Most check-ins change only the activity, and the lookup spares them a second comparison.
     if (this.#unwritten.has(identity) && !differsOnlyInActivity(before, record)) this.#unlogged.add(identity);
   }
 
