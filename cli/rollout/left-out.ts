@@ -13,6 +13,8 @@ const reasons: readonly (readonly [Reason, string])[] = [
   ['profileLost', 'that no profile matches any more'],
   ['secretMissing', 'whose secret is missing'],
   ['frozen', 'that a profile has frozen'],
+  ['helper', 'that the helper configures'],
+  ['unreviewed', 'that the review did not show'],
   ['modified', 'whose only difference is a local edit'],
 ];
 
@@ -27,23 +29,28 @@ const reasonsByCode: ReadonlyMap<string, Reason> = new Map([
 /** `unchanged` includes the `modified` nodes, as their result in a plan does. */
 export function countLeftOut(unselected: readonly NodePlan[]): LeftOutCounts {
   const counts = { ...LeftOutCounts.create() };
-  for (const { leftOutReason } of unselected) counts[reasonsByCode.get(leftOutReason) ?? 'unchanged'] += 1;
+  for (const { leftOutReason } of unselected) add(counts, reasonsByCode.get(leftOutReason) ?? 'unchanged', 1);
   return { ...counts, unchanged: counts.unchanged + counts.modified };
 }
 
 /** Adds up the counts of several pages. */
 export function sumLeftOut(pages: readonly (LeftOutCounts | undefined)[]): LeftOutCounts {
   const counts = { ...LeftOutCounts.create() };
-  for (const page of pages) for (const [reason] of reasons) counts[reason] += page?.[reason] ?? 0;
+  for (const page of pages) for (const [reason] of reasons) add(counts, reason, page?.[reason]);
   return counts;
+}
+
+function add(counts: LeftOutCounts, reason: Reason, nodes = 0): void {
+  if (nodes > 0) counts[reason] = (counts[reason] ?? 0) + nodes;
 }
 
 /** Returns, for example, `2 nodes that would not change` for each reason. */
 export function leftOutReasons(leftOut: LeftOutCounts): string[] {
   const counts = { ...leftOut, unchanged: leftOut.unchanged - leftOut.modified };
-  return reasons.flatMap(([reason, text]) =>
-    counts[reason] > 0 ? `${count(counts[reason], 'node')} ${text}` : [],
-  );
+  return reasons.flatMap(([reason, text]) => {
+    const nodes = counts[reason] ?? 0;
+    return nodes > 0 ? `${count(nodes, 'node')} ${text}` : [];
+  });
 }
 
 /** Returns a line for each reason. */

@@ -1,5 +1,6 @@
 // Describes changes and their results, for the commands and the dashboard.
 
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { shortChange } from '../../../shared/model/change-id.js';
 import { printable } from '../../../shared/telemetry/printable.js';
@@ -19,6 +20,16 @@ export function styledChangeResult(result: ChangeResult = ChangeResult.UNSPECIFI
 } {
   const name = result === ChangeResult.UNSPECIFIED ? '' : enumName(ChangeResult, result);
   return { text: name.toLowerCase().replaceAll('_', ' '), style: styles[result] };
+}
+
+/** Returns printable text. An older provisioner sends no title. */
+export function changeTitle({ id, title }: Pick<Change, 'id' | 'title'>): string {
+  return printable(title || `Change ${shortChange(id)}`);
+}
+
+/** Returns printable text, such as `alice (applied by ci)`. Only the admin's name is verified, so it is always shown. */
+export function changeAuthor({ author, startedBy }: Pick<Change, 'author' | 'startedBy'>): string {
+  return printable(author && author !== startedBy ? `${author} (applied by ${startedBy})` : startedBy);
 }
 
 /** Returns the command that undoes a change. */

@@ -83,6 +83,12 @@ export interface LeftOutCounts {
   secretMissing: number;
   /** The node's profile defers it. */
   frozen: number;
+  /** The helper serves the node before and after the change. */
+  helper?:
+    | number
+    | undefined;
+  /** The node needs an update, but did not when the change was reviewed. The change is then incomplete. */
+  unreviewed?: number | undefined;
 }
 
 /** A change. A publication that was made with PublishRevision is listed as a change without options or paths. */
@@ -105,7 +111,7 @@ export interface Change {
   commit: string;
   /** The result. */
   result: ChangeResult;
-  /** True until its rollout has first ended, and the provisioner has decided about an automatic undo. */
+  /** True until its rollout has first ended, it awaits no machine, and the provisioner has decided about an automatic undo. */
   active: boolean;
   /** The ID of its rollout. Empty until that has started, and if no node needs an update. */
   rollout: string;
@@ -141,11 +147,71 @@ export interface Change {
   undoRevision: string;
   /** Another node on which the content of `undo_revision` has failed. Otherwise empty. */
   undoFailedOn: string;
+  /** As in ApplyChangeRequest, or else a description by the provisioner. Only older provisioners leave it unset. */
+  title?:
+    | string
+    | undefined;
+  /** As in ApplyChangeRequest. `started_by` is the authenticated admin. */
+  author?:
+    | string
+    | undefined;
+  /** Set once it has selected its nodes, if its revision would configure waiting machines. */
+  machines?:
+    | WaitingMachines
+    | undefined;
+  /** Set if its revision has frozen nodes. */
+  frozen?:
+    | NodeNames
+    | undefined;
+  /** Set if its revision has ended the freeze of nodes. */
+  unfrozen?: NodeNames | undefined;
+}
+
+/** A shortened list of nodes. */
+export interface NodeNames {
+  /** The first 20 names, sorted. */
+  first: string[];
+  /** The number of nodes. */
+  count: number;
+}
+
+/** The first configurations of the machines that were waiting for a change's revision. The change waits for up to its `wait`. */
+export interface WaitingMachines {
+  /** The number of machines that have no result yet. */
+  awaited: number;
+  /** The number that have confirmed the revision. */
+  configured: number;
+  /** The number on which the content has failed. The change has then failed. */
+  failed: number;
+  /** The number whose configuration was still in progress when the wait ended. The change is then incomplete. */
+  unfinished: number;
+  /** The number that have gone, or that remain unconfigured for another cause. They do not affect the result. */
+  skipped: number;
+  /** The first 10 failures. */
+  failures: MachineFailure[];
+}
+
+/** A failed first configuration. */
+export interface MachineFailure {
+  /** The machine's name. */
+  identity: string;
+  /** The failure reason, such as ACTIVATION_FAILED. */
+  reason: string;
+  /** A human-readable message. */
+  message: string;
+}
+
+/** The nodes that a review has shown. */
+export interface ReviewedNodes {
+  /** Up to 100,000 names: the selected nodes in scope, and those in `booting`, from all pages. */
+  identities: string[];
+  /** The `planned_at` of the first page. */
+  plannedAt: Date | undefined;
 }
 
 /** The request for ProposeUndo. */
 export interface ProposeUndoRequest {
-  /** The ID of the change or, failing that, of its revision. The first four or more characters suffice. */
+  /** The ID of the change or, failing that, of its rollout, its revision or its commit. The first four or more characters suffice. */
   change: string;
 }
 
@@ -218,6 +284,8 @@ export interface PlanChangeResponse {
   matching: number;
   /** The nodes in scope whose entry in `plan` has a finding. */
   withFindings: string[];
+  /** When the provisioner began this page. Older provisioners leave it unset. */
+  plannedAt?: Date | undefined;
 }
 
 /** The request for ApplyChange. */
@@ -233,7 +301,22 @@ export interface ApplyChangeRequest {
   /** As in PublishRevisionRequest. `options.undo` implies it. */
   isUndo: boolean;
   /** The scope and the options. */
-  options: ChangeOptions | undefined;
+  options:
+    | ChangeOptions
+    | undefined;
+  /** One line that describes the change, such as the commit's subject. The provisioner shortens it to 200 characters. */
+  title?:
+    | string
+    | undefined;
+  /** The person who wrote the change, such as the commit's author. It is not verified, and is shortened like `title`. */
+  author?:
+    | string
+    | undefined;
+  /**
+   * Limits the update to these nodes, and to the machines in scope that have arrived since the review. An undo ignores it,
+   * because it must reach every node that has received what it withdraws.
+   */
+  reviewed?: ReviewedNodes | undefined;
 }
 
 /** The result of ApplyChange. */
@@ -492,7 +575,17 @@ export const ChangeOptions: MessageFns<ChangeOptions> = {
 };
 
 function createBaseLeftOutCounts(): LeftOutCounts {
-  return { unchanged: 0, modified: 0, refused: 0, unconfirmed: 0, profileLost: 0, secretMissing: 0, frozen: 0 };
+  return {
+    unchanged: 0,
+    modified: 0,
+    refused: 0,
+    unconfirmed: 0,
+    profileLost: 0,
+    secretMissing: 0,
+    frozen: 0,
+    helper: undefined,
+    unreviewed: undefined,
+  };
 }
 
 export const LeftOutCounts: MessageFns<LeftOutCounts> = {
@@ -517,6 +610,12 @@ export const LeftOutCounts: MessageFns<LeftOutCounts> = {
     }
     if (message.frozen !== undefined && message.frozen !== 0) {
       writer.uint32(56).uint32(message.frozen);
+    }
+    if (message.helper !== undefined) {
+      writer.uint32(64).uint32(message.helper);
+    }
+    if (message.unreviewed !== undefined) {
+      writer.uint32(72).uint32(message.unreviewed);
     }
     return writer;
   },
@@ -590,6 +689,22 @@ export const LeftOutCounts: MessageFns<LeftOutCounts> = {
             message.frozen = reader.uint32();
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.helper = reader.uint32();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.unreviewed = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -614,6 +729,8 @@ export const LeftOutCounts: MessageFns<LeftOutCounts> = {
     message.profileLost = object.profileLost ?? 0;
     message.secretMissing = object.secretMissing ?? 0;
     message.frozen = object.frozen ?? 0;
+    message.helper = object.helper ?? undefined;
+    message.unreviewed = object.unreviewed ?? undefined;
     return message;
   },
 };
@@ -645,6 +762,11 @@ function createBaseChange(): Change {
     undoneBy: "",
     undoRevision: "",
     undoFailedOn: "",
+    title: undefined,
+    author: undefined,
+    machines: undefined,
+    frozen: undefined,
+    unfrozen: undefined,
   };
 }
 
@@ -724,6 +846,21 @@ export const Change: MessageFns<Change> = {
     }
     if (message.undoFailedOn !== undefined && message.undoFailedOn !== "") {
       writer.uint32(202).string(message.undoFailedOn);
+    }
+    if (message.title !== undefined) {
+      writer.uint32(210).string(message.title);
+    }
+    if (message.author !== undefined) {
+      writer.uint32(218).string(message.author);
+    }
+    if (message.machines !== undefined) {
+      WaitingMachines.encode(message.machines, writer.uint32(226).fork()).join();
+    }
+    if (message.frozen !== undefined) {
+      NodeNames.encode(message.frozen, writer.uint32(234).fork()).join();
+    }
+    if (message.unfrozen !== undefined) {
+      NodeNames.encode(message.unfrozen, writer.uint32(242).fork()).join();
     }
     return writer;
   },
@@ -941,6 +1078,46 @@ export const Change: MessageFns<Change> = {
             message.undoFailedOn = reader.string();
             continue;
           }
+          case 26: {
+            if (tag !== 210) {
+              break;
+            }
+
+            message.title = reader.string();
+            continue;
+          }
+          case 27: {
+            if (tag !== 218) {
+              break;
+            }
+
+            message.author = reader.string();
+            continue;
+          }
+          case 28: {
+            if (tag !== 226) {
+              break;
+            }
+
+            message.machines = WaitingMachines.decode(reader, reader.uint32());
+            continue;
+          }
+          case 29: {
+            if (tag !== 234) {
+              break;
+            }
+
+            message.frozen = NodeNames.decode(reader, reader.uint32());
+            continue;
+          }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.unfrozen = NodeNames.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -985,6 +1162,345 @@ export const Change: MessageFns<Change> = {
     message.undoneBy = object.undoneBy ?? "";
     message.undoRevision = object.undoRevision ?? "";
     message.undoFailedOn = object.undoFailedOn ?? "";
+    message.title = object.title ?? undefined;
+    message.author = object.author ?? undefined;
+    message.machines = (object.machines !== undefined && object.machines !== null)
+      ? WaitingMachines.fromPartial(object.machines)
+      : undefined;
+    message.frozen = (object.frozen !== undefined && object.frozen !== null)
+      ? NodeNames.fromPartial(object.frozen)
+      : undefined;
+    message.unfrozen = (object.unfrozen !== undefined && object.unfrozen !== null)
+      ? NodeNames.fromPartial(object.unfrozen)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseNodeNames(): NodeNames {
+  return { first: [], count: 0 };
+}
+
+export const NodeNames: MessageFns<NodeNames> = {
+  encode(message: NodeNames, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.first ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.count !== undefined && message.count !== 0) {
+      writer.uint32(16).uint32(message.count);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeNames {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeNames();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.first.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeNames>): NodeNames {
+    return NodeNames.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeNames>): NodeNames {
+    const message = createBaseNodeNames();
+    message.first = object.first?.map((e) => e) || [];
+    message.count = object.count ?? 0;
+    return message;
+  },
+};
+
+function createBaseWaitingMachines(): WaitingMachines {
+  return { awaited: 0, configured: 0, failed: 0, unfinished: 0, skipped: 0, failures: [] };
+}
+
+export const WaitingMachines: MessageFns<WaitingMachines> = {
+  encode(message: WaitingMachines, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.awaited !== undefined && message.awaited !== 0) {
+      writer.uint32(8).uint32(message.awaited);
+    }
+    if (message.configured !== undefined && message.configured !== 0) {
+      writer.uint32(16).uint32(message.configured);
+    }
+    if (message.failed !== undefined && message.failed !== 0) {
+      writer.uint32(24).uint32(message.failed);
+    }
+    if (message.unfinished !== undefined && message.unfinished !== 0) {
+      writer.uint32(32).uint32(message.unfinished);
+    }
+    if (message.skipped !== undefined && message.skipped !== 0) {
+      writer.uint32(40).uint32(message.skipped);
+    }
+    for (const v of message.failures ?? []) {
+      MachineFailure.encode(v!, writer.uint32(50).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WaitingMachines {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWaitingMachines();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.awaited = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.configured = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.failed = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.unfinished = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.skipped = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.failures.push(MachineFailure.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<WaitingMachines>): WaitingMachines {
+    return WaitingMachines.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<WaitingMachines>): WaitingMachines {
+    const message = createBaseWaitingMachines();
+    message.awaited = object.awaited ?? 0;
+    message.configured = object.configured ?? 0;
+    message.failed = object.failed ?? 0;
+    message.unfinished = object.unfinished ?? 0;
+    message.skipped = object.skipped ?? 0;
+    message.failures = object.failures?.map((e) => MachineFailure.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseMachineFailure(): MachineFailure {
+  return { identity: "", reason: "", message: "" };
+}
+
+export const MachineFailure: MessageFns<MachineFailure> = {
+  encode(message: MachineFailure, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.identity !== undefined && message.identity !== "") {
+      writer.uint32(10).string(message.identity);
+    }
+    if (message.reason !== undefined && message.reason !== "") {
+      writer.uint32(18).string(message.reason);
+    }
+    if (message.message !== undefined && message.message !== "") {
+      writer.uint32(26).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MachineFailure {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMachineFailure();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.identity = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<MachineFailure>): MachineFailure {
+    return MachineFailure.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MachineFailure>): MachineFailure {
+    const message = createBaseMachineFailure();
+    message.identity = object.identity ?? "";
+    message.reason = object.reason ?? "";
+    message.message = object.message ?? "";
+    return message;
+  },
+};
+
+function createBaseReviewedNodes(): ReviewedNodes {
+  return { identities: [], plannedAt: undefined };
+}
+
+export const ReviewedNodes: MessageFns<ReviewedNodes> = {
+  encode(message: ReviewedNodes, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.identities ?? []) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.plannedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.plannedAt), writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReviewedNodes {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReviewedNodes();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.identities.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.plannedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ReviewedNodes>): ReviewedNodes {
+    return ReviewedNodes.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ReviewedNodes>): ReviewedNodes {
+    const message = createBaseReviewedNodes();
+    message.identities = object.identities?.map((e) => e) || [];
+    message.plannedAt = object.plannedAt ?? undefined;
     return message;
   },
 };
@@ -1336,6 +1852,7 @@ function createBasePlanChangeResponse(): PlanChangeResponse {
     leftOut: undefined,
     matching: 0,
     withFindings: [],
+    plannedAt: undefined,
   };
 }
 
@@ -1367,6 +1884,9 @@ export const PlanChangeResponse: MessageFns<PlanChangeResponse> = {
     }
     for (const v of message.withFindings ?? []) {
       writer.uint32(74).string(v!);
+    }
+    if (message.plannedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.plannedAt), writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -1456,6 +1976,14 @@ export const PlanChangeResponse: MessageFns<PlanChangeResponse> = {
             message.withFindings.push(reader.string());
             continue;
           }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.plannedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1486,12 +2014,23 @@ export const PlanChangeResponse: MessageFns<PlanChangeResponse> = {
       : undefined;
     message.matching = object.matching ?? 0;
     message.withFindings = object.withFindings?.map((e) => e) || [];
+    message.plannedAt = object.plannedAt ?? undefined;
     return message;
   },
 };
 
 function createBaseApplyChangeRequest(): ApplyChangeRequest {
-  return { id: "", revision: "", base: "", commit: "", isUndo: false, options: undefined };
+  return {
+    id: "",
+    revision: "",
+    base: "",
+    commit: "",
+    isUndo: false,
+    options: undefined,
+    title: undefined,
+    author: undefined,
+    reviewed: undefined,
+  };
 }
 
 export const ApplyChangeRequest: MessageFns<ApplyChangeRequest> = {
@@ -1513,6 +2052,15 @@ export const ApplyChangeRequest: MessageFns<ApplyChangeRequest> = {
     }
     if (message.options !== undefined) {
       ChangeOptions.encode(message.options, writer.uint32(50).fork()).join();
+    }
+    if (message.title !== undefined) {
+      writer.uint32(58).string(message.title);
+    }
+    if (message.author !== undefined) {
+      writer.uint32(66).string(message.author);
+    }
+    if (message.reviewed !== undefined) {
+      ReviewedNodes.encode(message.reviewed, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -1578,6 +2126,30 @@ export const ApplyChangeRequest: MessageFns<ApplyChangeRequest> = {
             message.options = ChangeOptions.decode(reader, reader.uint32());
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.title = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.author = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.reviewed = ReviewedNodes.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1602,6 +2174,11 @@ export const ApplyChangeRequest: MessageFns<ApplyChangeRequest> = {
     message.isUndo = object.isUndo ?? false;
     message.options = (object.options !== undefined && object.options !== null)
       ? ChangeOptions.fromPartial(object.options)
+      : undefined;
+    message.title = object.title ?? undefined;
+    message.author = object.author ?? undefined;
+    message.reviewed = (object.reviewed !== undefined && object.reviewed !== null)
+      ? ReviewedNodes.fromPartial(object.reviewed)
       : undefined;
     return message;
   },

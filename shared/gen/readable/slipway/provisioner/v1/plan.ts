@@ -98,7 +98,7 @@ export interface NodePlan {
     | undefined;
   /**
    * If `selected` is false: UNCHANGED, MODIFIED, REFUSED, PROFILE_LOST, SECRET_MISSING or FROZEN, or, if updates are
-   * not enabled, NOT_CHANGED.
+   * not enabled, NOT_CHANGED. The plan of a change also has HELPER, if the helper serves the node before and after.
    */
   leftOutReason: string;
   /** The human-readable next step for this result. Commands are in double quotes, with NAME for the node. May be empty. */
