@@ -1,5 +1,7 @@
-// Names the rolling operations, and the states and totals of rollouts.
+// Names the rolling operations, and the results and totals of rollouts.
 
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import {
   type Rollout,
   type RolloutNode,
@@ -28,8 +30,24 @@ export function operationOf({ operation }: Rollout): string {
   return enumName(RolloutOperation, operation).toLowerCase();
 }
 
+/** For JSON. People see {@link rolloutResult} instead. */
 export function stateOf({ state }: Rollout): string {
   return enumName(RolloutState, state).toLowerCase();
+}
+
+/**
+ * Returns the result to pass to `styledChangeResult`, so that rollouts and changes use the same words.
+ *
+ * @param change the change that started the rollout, if it is known; its result also covers waiting machines and later rollouts
+ */
+export function rolloutResult(rollout: Rollout, change?: Pick<Change, 'result'>): ChangeResult {
+  const { state, operation, succeeded, failed, unfinished, servesFailedProfile } = rollout;
+  if (change?.result) return change.result;
+  if (state === RolloutState.RUNNING || state === RolloutState.STOPPING) return ChangeResult.RUNNING;
+  if (failed > 0 || servesFailedProfile) return ChangeResult.FAILED;
+  if (state === RolloutState.STOPPED || unfinished > 0) return ChangeResult.INCOMPLETE;
+  if (operation === RolloutOperation.UPDATE && succeeded === 0) return ChangeResult.NO_UPDATES;
+  return ChangeResult.SUCCEEDED;
 }
 
 /** Returns, for example, `failed`. An absent node is unfinished in the API. */
