@@ -117,8 +117,10 @@ export function describeEvent({ details, node }: Event, view: View): string {
     }
     case 'profilesPublished': {
       const { revision, commit, by, change } = details.value;
-      const published = `revision ${shortRevision(revision)}${commit && ` (commit ${shortCommit(commit)})`} by ${by}`;
-      return printable(change ? `${published}, change ${shortChange(change)}` : published);
+      const published = `revision ${shortRevision(revision)}${commit && ` (commit ${shortCommit(commit)})`}`;
+      return printable(
+        change ? `change ${shortChange(change)} by ${by}: ${published}` : `${published} by ${by}`,
+      );
     }
     case 'changeUndone': {
       const { change, revision, by, automatic } = details.value;

@@ -11,6 +11,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { toDuration } from '../../../shared/grpc/time.js';
+import { eventTypesFor } from '../../../shared/model/event-types.js';
 import { sampleProblem } from '../../../test/support/provisioning-events.js';
 import { fromNoon, plainView } from '../../../test/support/views.js';
 import { formatPosition, parsePosition } from '../../options/log-position.js';
@@ -208,7 +209,7 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
   [
     'PROFILES_PUBLISHED',
     { $case: 'profilesPublished', value: { by: 'eve', revision: 'ab12', change: '01234567-89ab' } },
-    'revision ab12 by eve, change 01234567',
+    'change 01234567 by eve: revision ab12',
   ],
   [
     'CHANGE_UNDONE',
@@ -284,6 +285,16 @@ describe('an event line', () => {
       '12:00:00.000  \u001b[33mSTEP_FAILED        \u001b[0m  n1                        CONFIGURE, attempt 1 after 2…',
     );
   });
+
+  test.each(events.filter(([name]) => eventTypesFor('audit').some((type) => type === name)))(
+    'keeps all of the audit event %s within 80 columns',
+    (name, details, text) => {
+      const event = Event.create({ type: EventType[name], time: fromNoon(-86_400), details });
+      const lines = eventLine(event, { ...plainView, columns: 80 }).split('\n');
+      expect(lines.join(' ').replaceAll(/ +/g, ' ')).toContain(text);
+      expect(lines.filter((line) => line.length > 80)).toEqual([]);
+    },
+  );
 
   test('stays on one line and escapes control sequences', () => {
     const value = { step: Step.HELPER, attempt: 1, message: 'a\n\u001b[2Jb' };

@@ -1,4 +1,4 @@
-// Formats an event as one line (time, type, identity, details), and a gap as a notice.
+// Formats an event as a line (time, type, identity, details), and a gap as a notice.
 
 import {
   type Event,
@@ -14,21 +14,26 @@ import { enumName } from '../text/enum-name.js';
 import { colourise, type Style } from '../text/style.js';
 import { formatClock } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { truncate } from '../text/wrap.js';
+import { indented, truncate } from '../text/wrap.js';
 import { describeEvent } from './details.js';
 
 /** Column widths are fixed, because lines are printed as they arrive. */
 const typeWidth = 'CONFIRMATION_MISSED'.length;
 const identityWidth = 24;
+const detailsMargin = '12:00:00.000  '.length;
 
+/** On a terminal, long details are truncated. Those of the audit trail name who acted, so they follow in full instead. */
 export function eventLine(event: Event, view: View): string {
   const time = event.time === undefined ? '' : formatClock(event.time, view, true);
   const type = enumName(EventType, event.type).padEnd(typeWidth);
   const identity = printable(event.identity).padEnd(identityWidth);
   const before = `${time}  ${type}  ${identity}  `;
   const details = describeEvent(event, view);
-  const width = view.columns === undefined ? details.length : Math.max(view.columns - before.length, 20);
-  return `${time}  ${colourise({ text: type, style: eventStyle(event) }, view)}  ${identity}  ${truncate(details, width)}`.trimEnd();
+  const start = `${time}  ${colourise({ text: type, style: eventStyle(event) }, view)}  ${identity}  `;
+  const room = (view.columns ?? Number.POSITIVE_INFINITY) - before.length;
+  if (details.length > room && ruleOfEvent(enumName(EventType, event.type))?.audit)
+    return [start.trimEnd(), ...indented(details, detailsMargin, view.columns)].join('\n');
+  return (start + truncate(details, Math.max(room, 20))).trimEnd();
 }
 
 export function gapLine(gap: Gap, view: View): string {
