@@ -11,6 +11,7 @@ import { withoutSecrets } from '../../shared/model/profiles-revision.js';
 import { quote } from '../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
+import { minPrefixLength, type Resolved, resolveId } from './changes.js';
 import { type Connection, withProvisioner } from './connect.js';
 import { isUnimplemented } from './extra.js';
 
@@ -18,8 +19,6 @@ type Caller = Pick<Connection<unknown>, 'call'>;
 
 /** The default of --timeout. A call can carry all the files of a revision. */
 export const revisionTimeout = '5m';
-
-const minPrefixLength = 4;
 
 /** Like withProvisioner, but names the remedy if the provisioner is too old. */
 export function withRevisions(
@@ -39,28 +38,37 @@ export function withRevisions(
 /**
  * Returns the latest publication of a revision.
  *
- * @param typed an ID or its beginning, with or without the digest of the secrets; undefined for the current revision
+ * @param typed the ID of a revision, with or without the digest of the secrets, or else any ID that `resolveId` accepts;
+ * undefined for the current revision
  * @throws CommandError
  */
-export async function findRevision({ call }: Caller, typed: string | undefined): Promise<Revision> {
+export async function findRevision(caller: Caller, typed: string | undefined): Promise<Revision> {
   const prefix = withoutSecrets((typed ?? '').trim().toLowerCase());
-  const advice = '"slipway profiles history" lists the stored ones';
+  const advice = '"slipway profiles history --verbose" lists the stored ones';
   if (typed !== undefined && prefix.length < minPrefixLength)
     throw new UsageError(`--revision needs at least ${minPrefixLength} characters of an ID; ${advice}`);
-  const all = (await call(revisions.listRevisions, {})).revisions;
+  const all = (await caller.call(revisions.listRevisions, {})).revisions;
   const [first, ...others] = all.filter(({ id }) => id.startsWith(prefix));
-  if (first === undefined) {
-    const message =
-      typed === undefined
-        ? 'no revision has been published'
-        : `there is no revision ${quote(typed)}; ${advice}`;
-    throw new CommandError(message, { exitCode: exitCodes.notFound });
+  if (typed === undefined) {
+    if (first !== undefined) return first;
+    throw new CommandError('no revision has been published', { exitCode: exitCodes.notFound });
   }
-  if (typed !== undefined && others.some(({ id }) => id !== first.id))
+  if (others.some(({ id }) => id !== first?.id))
     throw new UsageError(
       `several revisions start with ${quote(prefix)}; "slipway profiles history --json" lists their full IDs`,
     );
-  return first;
+  const found = first ?? revisionOf(await resolveId(caller, typed), all);
+  if (found !== undefined) return found;
+  throw new CommandError(`${quote(typed)} has no stored revision; ${advice}`, {
+    exitCode: exitCodes.notFound,
+  });
+}
+
+/** Prefers the change's own publication, which has its commit. */
+function revisionOf({ change, rollout }: Resolved, all: readonly Revision[]): Revision | undefined {
+  const id = withoutSecrets(change?.revision ?? rollout?.revision ?? '');
+  const published = all.filter((each) => each.id === id);
+  return published.find((each) => each.change === change?.id) ?? published[0];
 }
 
 /** @throws CommandError */

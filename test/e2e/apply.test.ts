@@ -87,7 +87,7 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
 
   const { revision: first, text } = await admin.apply();
   expect(text).toContain(`receive the revision at once.\nPublished revision ${first.slice(0, 8)}.`);
-  expect(await site.run('profiles', 'history')).toContain(` ${first.slice(0, 8)} `);
+  expect(await site.run('profiles', 'history', '--verbose')).toContain(`revision ${first.slice(0, 8)}`);
   for (const { identity } of machines) await site.confirmed(identity);
   await becomeWell(site);
   expect([motds(machines), site.helperCalls('n1.test'), await problemsOf(site)]).toEqual([

@@ -11,3 +11,9 @@ export const plainView: View = { now: noon, columns: undefined, colour: false, c
 export function fromNoon(seconds: number): Date {
   return new Date(noon + seconds * 1000);
 }
+
+/** A title with a line break, an ANSI escape, a bidi mark and markup, and how a terminal view must print it. */
+export const hostileTitle = {
+  typed: 'a\n\u001b[2J\u202e<b>$&',
+  shown: String.raw`a\u{a}\u{1b}[2J\u{202e}<b>$&`,
+} as const;

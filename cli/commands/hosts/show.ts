@@ -1,6 +1,7 @@
 // The `slipway host` and `slipway why` commands, two views of the GetHost response.
 
 import type { Command } from 'commander';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import {
   GetDeliveryResponse,
   InspectionServiceService,
@@ -9,16 +10,21 @@ import {
   GetHostResponse,
   type ProvisionerServiceService,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { RolloutServiceService } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes } from '../../command-error.js';
+import { listChanges } from '../../connection/changes.js';
 import { type Connection, withProvisioner } from '../../connection/connect.js';
+import { extra, extraTimeoutMs } from '../../connection/extra.js';
 import { suggestName } from '../../connection/names.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { planApiOf } from '../../connection/plan.js';
+import type { History } from '../../presentation/describe/attention.js';
 import { deliveryLines } from '../../presentation/hosts/delivery.js';
 import { hostDetails } from '../../presentation/hosts/details.js';
 import { whyLines } from '../../presentation/hosts/why.js';
 import { jsonDocument } from '../../presentation/json/print.js';
+import { listed } from '../../presentation/status/extras.js';
 import { type View, viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
 
@@ -30,7 +36,7 @@ interface Options extends ConnectionOptions {
 }
 
 export function defineHost(command: Command, terminal: Terminal): void {
-  defineCommand(command, terminal, hostDetails);
+  defineCommand(command, terminal, async (response, view) => hostDetails(response, view));
 }
 
 export function defineWhy(command: Command, terminal: Terminal): void {
@@ -38,13 +44,25 @@ export function defineWhy(command: Command, terminal: Terminal): void {
     .option('-v, --verbose', 'show every finding, and the states, waits, credentials and runs')
     .option('--files', 'also list the files that the node was sent')
     .option('--facts', 'also show the facts that the node has reported');
-  defineCommand(command, terminal, whyLines);
+  defineCommand(command, terminal, async (response, view, provisioner) => {
+    const hasFailed = response.record?.health === NodeHealth.FAILING;
+    return whyLines(response, view, hasFailed ? await historyOf(provisioner) : {});
+  });
+}
+
+/** The node's explanation stands without these lists, so their calls may fail. */
+async function historyOf(provisioner: Connection<unknown>): Promise<History> {
+  const [changes, rollouts] = await Promise.all([
+    extra(listChanges(provisioner, extraTimeoutMs)),
+    extra(provisioner.call(RolloutServiceService.listRollouts, {}, extraTimeoutMs)),
+  ]);
+  return { changes: listed(changes)?.changes, rollouts: listed(rollouts)?.rollouts };
 }
 
 function defineCommand(
   command: Command,
   terminal: Terminal,
-  render: (response: GetHostResponse, view: View) => string[],
+  render: (response: GetHostResponse, view: View, provisioner: Connection<unknown>) => Promise<string[]>,
 ): void {
   command.option('--json', 'print JSON');
   addConnectionOptions(command, 'provisioner').action((identity: string, options: Options) =>
@@ -56,7 +74,7 @@ function defineCommand(
         : undefined;
       if (options.json) return terminal.out(await documentOf(host, delivery));
       const view = viewOf(terminal);
-      const account = options.verbose ? hostDetails(host, view) : render(host, view);
+      const account = options.verbose ? hostDetails(host, view) : await render(host, view, provisioner);
       const lines = [...account, ...(delivery ? deliveryLines(delivery, options, view) : [])];
       terminal.out(`${lines.join('\n')}\n`);
     }),

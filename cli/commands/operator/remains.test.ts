@@ -69,6 +69,7 @@ test("names only the person's live tokens, and the work that can still change no
     'slipway rollout stop resumed --context eu',
     'slipway rollout stop absent --context eu',
     'change active-true',
+    'slipway rollout stop active-true --context eu',
   ]);
 });
 

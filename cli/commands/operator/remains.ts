@@ -91,7 +91,7 @@ async function workLines(
       .filter(({ active, rollout, startedBy }) => active && rollout === '' && names.has(startedBy))
       .map(
         ({ id, startedBy }) =>
-          `The change ${id} of ${startedBy} is about to start a rollout. Find it with "slipway rollout list", and stop it.`,
+          `The change ${id} of ${startedBy} continues. To stop it: ${commandOf('rollout', 'stop', id)}`,
       ),
   );
   return (

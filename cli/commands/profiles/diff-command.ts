@@ -4,8 +4,14 @@ import { stat } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { SettingsError } from '../../../client/settings-error.js';
 import type { ProfileSet } from '../../../services/provisioner/offline/profiles.js';
-import { loadProfiles, type ProfileFiles } from '../../../services/provisioner/offline/profiles.js';
+import {
+  type Bundle,
+  loadBundle,
+  loadProfiles,
+  ProfileFiles,
+} from '../../../services/provisioner/offline/profiles.js';
 import { ConfigError } from '../../../shared/config-error.js';
+import { messageOf } from '../../../shared/errors.js';
 import { expandHome } from '../../../shared/files/home.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
@@ -14,6 +20,7 @@ import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { withFleet } from '../../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions, flagOf } from '../../connection/options.js';
 import { profileInputPages } from '../../connection/profile-inputs.js';
+import { fetchBundle, findRevision } from '../../connection/revisions.js';
 import { addFilterOptions, type FilterOptions, filterNames, filterOf } from '../../options/node-filter.js';
 import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from '../../options/node-values.js';
 import { compareNodes, type DiffReport, reportText } from '../../presentation/diff/report.js';
@@ -48,7 +55,7 @@ const nodeFlags = [
 export function defineDiff(command: Command, fileHelp: string, terminal: Terminal): void {
   command
     .description("Show how an edit of the profiles changes each node's files")
-    .argument('<OLD>', 'profiles file, or a git revision of NEW')
+    .argument('<OLD>', 'profiles file, a git revision of NEW, or the ID of a change')
     .argument('[NEW]', fileHelp)
     .option('--json', 'print JSON');
   addFilterOptions(command)
@@ -74,7 +81,7 @@ async function diff(old: string, file: string, options: Options, terminal: Termi
   const isLocal = options.rows || options.node !== undefined;
   const nodeFlag = nodeFlags.find((name) => options[name] !== undefined);
   if (nodeFlag && !isLocal) throw new UsageError(`${flagOf(nodeFlag)} needs --rows or --node NAME`);
-  const sets = await loadSets(old, expandHome(file, terminal.env), terminal);
+  const sets = await loadSets(old, expandHome(file, terminal.env), options, terminal);
   const fleet = isLocal ? undefined : await compareFleet(sets, options, terminal);
   const report = fleet ?? (await compareLocally(sets, options, terminal));
   if (report.unchanged + report.groups.length + report.skipped.length === 0)
@@ -85,7 +92,7 @@ async function diff(old: string, file: string, options: Options, terminal: Termi
   terminal.out(jsonDocument({ source, oldRevision, newRevision, ...report }));
 }
 
-async function loadSets(old: string, file: string, terminal: Terminal): Promise<Sets> {
+async function loadSets(old: string, file: string, options: Options, terminal: Terminal): Promise<Sets> {
   const load = (files: ProfileFiles) => loadProfiles(files, undefined, { secrets: 'MASK' });
   const next = await load(profileFilesAt(file)).catch((cause: unknown) => {
     if (!(cause instanceof ConfigError)) throw cause;
@@ -94,12 +101,37 @@ async function loadSets(old: string, file: string, terminal: Terminal): Promise<
   const path = expandHome(old, terminal.env);
   // A branch can have the name of a directory.
   const isFile = (await stat(path).catch(() => undefined))?.isDirectory() === false;
-  const files = isFile ? profileFilesAt(path) : filesAtRevision(old, file, terminal);
-  const { set } = await load(files).catch((cause: unknown) => {
+  const loadOld = async () => {
+    if (isFile) return await load(profileFilesAt(path));
+    const files = await filesInGitOrSite(old, file, options, terminal);
+    return await (files instanceof ProfileFiles ? load(files) : loadBundle(files));
+  };
+  const { set } = await loadOld().catch((cause: unknown) => {
     if (!(cause instanceof ConfigError)) throw cause;
     throw new UsageError(`cannot load OLD (${old}): ${cause.message}`, { cause });
   });
   return [set, next.set];
+}
+
+/** Asks the site only for a name that git does not know, and that can be an ID. */
+async function filesInGitOrSite(
+  old: string,
+  file: string,
+  options: ConnectionOptions,
+  terminal: Terminal,
+): Promise<ProfileFiles | Bundle> {
+  try {
+    return filesAtRevision(old, file, terminal);
+  } catch (gitError) {
+    if (!(gitError instanceof UsageError) || !/^[0-9a-f]{4}[0-9a-f-]*(-dirty)?$/i.test(old)) throw gitError;
+    return await withFleet(options, terminal, async (site) =>
+      fetchBundle(site, (await findRevision(site, old)).id),
+    ).catch((cause: unknown) => {
+      throw new UsageError(`${gitError.message}\nThe site has not resolved it either: ${messageOf(cause)}`, {
+        cause,
+      });
+    });
+  }
 }
 
 /** Returns undefined, with a warning, if there is no provisioner and the flags do not need one. */

@@ -1,34 +1,58 @@
 import { expect, test } from 'vitest';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { ChangeResult, Revision } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
-import { historyLines } from './history-lines.js';
+import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.js';
+import { historyLines, revisionAsChange } from './history-lines.js';
 
-const published = { id: '0123456789abcdef', publishedBy: 'ann', publishedAt: fromNoon(-60) };
+const applied = { revision: '0123456789abcdef', startedBy: 'ann', startedAt: fromNoon(-60) };
+const narrow = { ...plainView, columns: 80 };
 
-test('shows the change, its result and its undo within 80 columns', () => {
-  const revisions = [
-    { ...published, change: 'cccccccc-3', result: ChangeResult.NO_UPDATES, commit: 'ab'.repeat(20) },
-    {
-      ...published,
-      change: 'bbbbbbbb-2',
-      result: ChangeResult.FAILED,
-      undoneBy: 'cccccccc-3',
-      publishedBy: 'deploy-pipeline',
-      commit: `${'cd'.repeat(20)}-dirty`,
-    },
-    { ...published, change: 'aaaaaaaa-1', result: ChangeResult.SUCCEEDED, publishedAt: fromNoon(-86_400) },
-  ].map((each) => Revision.create(each));
-  expect(historyLines(revisions, { ...plainView, columns: 80 })).toEqual([
-    'REVISION  CHANGE    PUBLISHED    BY          COMMIT          RESULT      STATE',
-    '01234567  cccccccc  01-01 11:59  ann         abababab        no updates  current',
-    '01234567  bbbbbbbb  01-01 11:59  deploy-pi…  cdcdcdcd-dirty  failed      undone',
-    '01234567  aaaaaaaa  2029-12-31   ann                         succeeded',
-  ]);
+const changes = [
+  { id: 'cccccccc-3', title: 'x'.repeat(40), result: ChangeResult.NO_UPDATES },
+  {
+    id: 'bbbbbbbb-2',
+    title: 'Greet visitors by name on all of the web servers',
+    author: 'Alice Example',
+    startedBy: 'ci',
+    result: ChangeResult.FAILED,
+    undoneBy: 'cccccccc-3',
+    commit: `${'cd'.repeat(20)}-dirty`,
+    rollout: '01900000-0000-7000-8000-000000000001',
+  },
+  { id: 'aaaaaaaa-1', result: ChangeResult.SUCCEEDED, startedAt: fromNoon(-86_400) },
+].map((each) => Change.create({ ...applied, ...each }));
+
+test('shows all of each title and author within 80 columns', () => {
+  expect(`\n${historyLines(changes, narrow).join('\n')}`).toMatchInlineSnapshot(`
+    "
+    ID        TITLE                      AUTHOR            AGE    RESULT
+    cccccccc  xxxxxxxxxxxxxxxxxxxxxxxxx  ann               1 min  no updates
+              xxxxxxxxxxxxxxx
+    bbbbbbbb  Greet visitors by name on  Alice Example     1 min  failed      undone
+              all of the web servers     (applied by ci)
+    aaaaaaaa  Change aaaaaaaa            ann               1 d    succeeded"
+  `);
 });
 
-test('omits what an older provisioner does not send, and escapes names', () => {
-  expect(historyLines([Revision.create({ ...published, publishedBy: 'a\u001b' })], plainView)).toEqual([
-    'REVISION  PUBLISHED    BY       STATE',
-    '01234567  01-01 11:59  a\\u{1b}  current',
+test('adds the revision, the commit and the rollout with --verbose', () => {
+  expect(historyLines(changes, plainView, true)[2]).toMatch(
+    /\n +revision 01234567, commit cdcdcdcd-dirty, rollout 01900000-0000-7000-8000-000000000001$/,
+  );
+});
+
+test('escapes the title and the author', () => {
+  const { typed, shown } = hostileTitle;
+  const [, row] = historyLines(
+    [Change.create({ id: 'c', title: typed, author: typed, startedBy: 'ci' })],
+    plainView,
+  );
+  expect(row).toBe(`c   ${shown}  ${shown} (applied by ci)`);
+});
+
+test('lists the revisions of a provisioner that has no changes', () => {
+  const revision = Revision.create({ id: applied.revision, publishedBy: 'ann', publishedAt: fromNoon(-60) });
+  expect(historyLines([revisionAsChange(revision)], plainView)).toEqual([
+    'ID        TITLE              AUTHOR  AGE',
+    '01234567  Revision 01234567  ann     1 min',
   ]);
 });

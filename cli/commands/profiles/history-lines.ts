@@ -1,49 +1,47 @@
-// Formats the table of `slipway profiles history`, which fits 80 columns.
+// Formats the table of `slipway profiles history`.
 
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import type { Revision } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { shortChange } from '../../../shared/model/change-id.js';
 import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { styledChangeResult } from '../../presentation/describe/changes.js';
-import { shortCommit } from '../../presentation/describe/revisions.js';
-import { type Column, table } from '../../presentation/text/table.js';
+import {
+  changeAuthor,
+  changeIds,
+  changeTitle,
+  styledChangeResult,
+} from '../../presentation/describe/changes.js';
+import { type Column, tableWithNotes } from '../../presentation/text/table.js';
+import { formatAge } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 
-const commitLength = 8;
-
 const columns: readonly Column[] = [
-  { title: 'REVISION', noTruncate: true },
-  { title: 'CHANGE', noTruncate: true },
-  { title: 'PUBLISHED', noTruncate: true },
-  { title: 'BY' },
-  { title: 'COMMIT', noTruncate: true },
+  { title: 'ID', noTruncate: true },
+  { title: 'TITLE', wrapsTo: 20 },
+  { title: 'AUTHOR', wrapsTo: 16 },
+  { title: 'AGE', noTruncate: true },
   { title: 'RESULT', noTruncate: true },
-  { title: 'STATE', noTruncate: true },
+  { title: '', noTruncate: true },
 ];
 
-/** An older provisioner sends no changes and no results, so their columns are omitted. */
-export function historyLines(newestFirst: readonly Revision[], view: View): string[] {
-  const rows = newestFirst.map((revision, index) => [
-    printable(shortRevision(revision.id)),
-    printable(shortChange(revision.change ?? '')),
-    shortTime(revision.publishedAt, view),
-    printable(revision.publishedBy),
-    printable(shortCommit(revision.commit, commitLength)),
-    styledChangeResult(revision.result),
-    stateOf(revision, index),
-  ]);
-  return table(columns, rows, view);
+/** @param verbose adds the revision, the commit and the rollout of each change */
+export function historyLines(newestFirst: readonly Change[], view: View, verbose = false): string[] {
+  const rows = newestFirst.map((change) => ({
+    cells: [
+      printable(shortChange(change.id)),
+      changeTitle(change),
+      changeAuthor(change),
+      formatAge(change.startedAt, view),
+      styledChangeResult(change.result),
+      change.undoneBy && 'undone',
+    ],
+    notes: verbose ? [changeIds(change)] : [],
+  }));
+  return tableWithNotes(columns, rows, view);
 }
 
-function stateOf({ undoneBy }: Revision, index: number): string {
-  if (index === 0) return 'current';
-  return undoneBy ? 'undone' : '';
-}
-
-/** Returns `01-31 14:03`, or `2029-01-31` for another year. */
-function shortTime(date: Date | undefined, view: View): string {
-  if (date === undefined) return '';
-  const { day, time } = view.calendar(date.getTime());
-  const isThisYear = day.slice(0, 4) === view.calendar(view.now).day.slice(0, 4);
-  return isThisYear ? `${day.slice(5)} ${time.slice(0, 5)}` : day;
+/** A provisioner before 0.6.0 lists only its revisions. */
+export function revisionAsChange({ id, publishedBy, publishedAt, commit }: Revision): Change {
+  const title = `Revision ${shortRevision(id)}`;
+  return Change.create({ id, title, revision: id, startedBy: publishedBy, startedAt: publishedAt, commit });
 }

@@ -6,31 +6,31 @@ import type { Command } from 'commander';
 import { bundleProblem } from '../../../services/provisioner/offline/profiles.js';
 import { messageOf } from '../../../shared/errors.js';
 import { expandHome } from '../../../shared/files/home.js';
-import {
-  ListRevisionsResponse,
-  RevisionServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { Revision, RevisionServiceService } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError, UsageError } from '../../command-error.js';
+import { listChanges } from '../../connection/changes.js';
 import type { Connection } from '../../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
 import { fetchBundle, findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
-import { printJson } from '../../presentation/json/print.js';
+import { jsonDocument } from '../../presentation/json/print.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
-import { historyLines } from './history-lines.js';
+import { historyLines, revisionAsChange } from './history-lines.js';
 
 interface Options extends ConnectionOptions {
   readonly revision?: string;
+  readonly verbose?: true;
   readonly json?: true;
 }
 
 export function addRevisionCommands(profiles: Command, terminal: Terminal): void {
   const history = profiles
     .command('history')
-    .description('List the published revisions, newest first')
+    .description('List the changes, newest first')
+    .option('-v, --verbose', 'also show the revision, the commit and the rollout of each change')
     .option('--json', 'print JSON');
   addConnectionOptions(history, 'provisioner').action((options: Options) =>
     withRevisions(options, terminal, (connection) => listHistory(connection, options, terminal)),
@@ -39,7 +39,7 @@ export function addRevisionCommands(profiles: Command, terminal: Terminal): void
     .command('export')
     .description('Write the files of a published revision')
     .argument('<DIR>', 'a new or empty directory')
-    .option('--revision <ID>', 'the revision (default: the current one)');
+    .option('--revision <ID>', 'the ID of a change, a revision or a commit (default: the current revision)');
   addConnectionOptions(exported, 'provisioner', revisionTimeout).action(
     (directory: string, options: Options) =>
       withRevisions(options, terminal, (connection) =>
@@ -49,21 +49,23 @@ export function addRevisionCommands(profiles: Command, terminal: Terminal): void
 }
 
 async function listHistory(
-  { call }: Connection<unknown>,
-  { json }: Options,
+  connection: Connection<unknown>,
+  { json, verbose }: Options,
   terminal: Terminal,
 ): Promise<void> {
-  const response = await call(RevisionServiceService.listRevisions, {});
-  if (json)
-    return await printJson(
-      'slipway.provisioner.v1.ListRevisionsResponse',
-      ListRevisionsResponse,
-      response,
-      terminal,
-    );
-  if (response.revisions.length === 0)
-    return terminal.err('no revision has been published; run "slipway apply"\n');
-  terminal.out(`${historyLines(response.revisions, viewOf(terminal)).join('\n')}\n`);
+  const { revisions } = await connection.call(RevisionServiceService.listRevisions, {});
+  const changes = (await listChanges(connection))?.changes;
+  if (json) {
+    const { toDocument } = await import('../../presentation/json/document.js');
+    const documents = revisions.map((revision) => {
+      const { title, author } = changes?.find(({ id }) => id === revision.change) ?? {};
+      return { ...toDocument('slipway.provisioner.v1.Revision', Revision, revision), title, author };
+    });
+    return terminal.out(jsonDocument({ revisions: documents }));
+  }
+  if (revisions.length === 0) return terminal.err('no revision has been published; run "slipway apply"\n');
+  const lines = historyLines(changes ?? revisions.map(revisionAsChange), viewOf(terminal), verbose);
+  terminal.out(`${lines.join('\n')}\n`);
 }
 
 async function exportFiles(

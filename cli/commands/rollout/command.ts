@@ -1,46 +1,57 @@
 // The `slipway rollout` commands: list, show, stop and resume.
 
+import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
+import {
+  type Change,
+  ChangeServiceService as changes,
+} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import {
   ListRolloutsResponse,
   Rollout,
   RolloutServiceService as rollouts,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { printable } from '../../../shared/telemetry/printable.js';
+import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
+import { listChanges, type Resolved, resolveId } from '../../connection/changes.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { operationOf, stateOf, totalsOf } from '../../presentation/describe/rollouts.js';
-import { printJson } from '../../presentation/json/print.js';
-import { table } from '../../presentation/text/table.js';
-import { formatClock } from '../../presentation/text/time.js';
+import { changeName } from '../../presentation/describe/changes.js';
+import { jsonDocument, printJson } from '../../presentation/json/print.js';
+import { enumName } from '../../presentation/text/enum-name.js';
 import { viewOf } from '../../presentation/text/view.js';
 import {
   allowAbsentHelp,
   type Call,
   checkEnd,
   type EndFlags,
-  follow,
+  type FollowOptions,
   interruptOf,
+  pollIntervalMs,
   printDetached,
+  showProgress,
+  showSummary,
   textOutput,
   withRollouts,
 } from '../../rollout/follow.js';
 import type { Terminal } from '../../terminal.js';
+import { headingLines, listItems, listLines, resultLines } from './lines.js';
 
 interface Options extends ConnectionOptions, EndFlags {
   readonly json?: true;
+  readonly verbose?: true;
   readonly follow?: true;
   readonly detach?: true;
 }
 
 type Action = (call: Call, id: string, options: Options, terminal: Terminal) => Promise<void>;
 
-const columns = ['ID', 'OPERATION', 'STATE', 'STARTED', 'BY', 'NODES'].map(
-  (title) => ({ title, noTruncate: true }) as const,
-);
+const verboseHelp = 'also show the IDs of revisions, commits and rollouts';
+const idHelp = '\nID is that of a change, a rollout, a revision or a commit. Its beginning is enough.';
 
 export function defineRollout(command: Command, terminal: Terminal): void {
   const define = (signature: string, description: string, action: Action) => {
     const subcommand = command.command(signature, { isDefault: action === list }).description(description);
+    if (action !== list) subcommand.addHelpText('after', idHelp);
     return addConnectionOptions(subcommand.option('--json', 'print JSON'), 'provisioner').action(() => {
       const options = subcommand.opts<Options>();
       return withRollouts(options, terminal, ({ call }) =>
@@ -48,58 +59,127 @@ export function defineRollout(command: Command, terminal: Terminal): void {
       );
     });
   };
-  define('list', 'List running and recent rollouts (the default)', list);
-  define('show <ID>', "Show a rollout's progress, and the nodes that did not succeed", show)
-    .option('-f, --follow', 'wait until the rollout ends; Ctrl-C leaves it running')
+  define('list', 'List running and recent rollouts (the default)', list).option('-v, --verbose', verboseHelp);
+  define('show <ID>', 'Show the progress of a change or a rollout, and the nodes that did not succeed', show)
+    .option('-v, --verbose', verboseHelp)
+    .option('-f, --follow', 'wait until it ends; Ctrl-C leaves it running')
     .option('--allow-absent', allowAbsentHelp);
-  define('stop <ID>', 'Stop a rollout, or cancel the updates that its absent nodes have missed', stop);
+  define(
+    'stop <ID>',
+    'Stop a change or a rollout, or cancel the updates that its absent nodes have missed',
+    stop,
+  );
   define('resume <ID>', 'Continue a stopped rollout with its untouched nodes', resume)
     .option('--detach', 'return at once')
     .option('--allow-absent', allowAbsentHelp);
 }
 
-const list: Action = async (call, _id, { json }, terminal) => {
+const list: Action = async (call, _id, { json, verbose }, terminal) => {
   const response = await call(rollouts.listRollouts, {});
   if (json)
     return printJson('slipway.provisioner.v1.ListRolloutsResponse', ListRolloutsResponse, response, terminal);
-  if (response.rollouts.length === 0) return terminal.err('no rollouts are stored\n');
-  const view = viewOf(terminal);
-  const rows = response.rollouts.map((rollout) => [
-    rollout.id,
-    operationOf(rollout),
-    stateOf(rollout),
-    rollout.startedAt ? formatClock(rollout.startedAt, view) : '',
-    printable(rollout.startedBy),
-    `${rollout.nodes}: ${totalsOf(rollout)}`,
-  ]);
-  terminal.out(`${table(columns, rows, view).join('\n')}\n`);
+  const items = listItems(response.rollouts, (await listChanges({ call }))?.changes ?? []);
+  if (items.length === 0) return terminal.err('no rollouts are stored\n');
+  terminal.out(`${listLines(items, viewOf(terminal), verbose).join('\n')}\n`);
 };
 
 const show: Action = async (call, id, options, terminal) => {
-  const { rollout = Rollout.create() } = await call(rollouts.getRollout, { id, offset: 0 });
+  const item = await resolveId({ call }, id);
   const { write, view } = textOutput(terminal, options.json === true);
-  const at = rollout.startedAt ? ` at ${formatClock(rollout.startedAt, view)}` : '';
-  const by = `started${at} by ${rollout.startedBy}${rollout.resumedBy && `, resumed by ${rollout.resumedBy}`}`;
-  write(`Rollout ${rollout.id} (${operationOf(rollout)}, ${printable(by)}) is ${stateOf(rollout)}.\n`);
-  const report = await follow(
+  write(`${headingLines(item, view, options.verbose).join('\n')}\n`);
+  const ended = await report(
     call,
-    rollout,
+    item,
     { json: options.json, once: !options.follow, connection: options },
     terminal,
   );
-  if (options.follow) checkEnd(report.rollout, options);
+  if (options.follow) checkResult(ended, options);
 };
 
 const stop: Action = async (call, id, options, terminal) => {
-  const { rollout = Rollout.create() } = await call(rollouts.stopRollout, { id });
-  await follow(call, rollout, { json: options.json, connection: options }, terminal);
+  const item = await resolveId({ call }, id);
+  // A change that runs may have no rollout yet, or may wait for machines after it.
+  if (item.change?.active) await call(changes.stopChange, { id: item.change.id });
+  else if (item.rollout) await call(rollouts.stopRollout, { id: item.rollout.id });
+  await report(call, item, { json: options.json, connection: options }, terminal);
 };
 
 const resume: Action = async (call, id, options, terminal) => {
   const { json, detach } = options;
+  const { rollout: stopped, change } = await resolveId({ call }, id);
+  if (stopped === undefined)
+    throw new CommandError(
+      `change ${changeName(change)} has no rollout to resume; to update the outdated nodes, run "slipway apply"`,
+    );
   const interrupt = interruptOf(terminal);
-  const { rollout = Rollout.create() } = await call(rollouts.resumeRollout, { id });
+  const { rollout = Rollout.create() } = await call(rollouts.resumeRollout, { id: stopped.id });
   if (detach && !interrupt.aborted) return printDetached(rollout, json, terminal);
-  const report = await follow(call, rollout, { json, interrupt, connection: options }, terminal);
-  checkEnd(report.rollout, options);
+  checkResult(
+    await report(call, { rollout, change }, { json, interrupt, connection: options }, terminal),
+    options,
+  );
 };
+
+/** Prints the progress and the result. Unless `options.once` is set, it waits until the rollout and its change have ended. */
+async function report(
+  call: Call,
+  first: Resolved,
+  options: FollowOptions,
+  terminal: Terminal,
+): Promise<Resolved> {
+  const { write, view } = textOutput(terminal, options.json === true);
+  const started = first.rollout || options.once ? first : await untilRollout(call, first.change);
+  let ended: Resolved;
+  let document: object;
+  if (started.rollout === undefined) {
+    ended = started;
+    document = documentWithoutRollout(started.change);
+  } else {
+    const progress = await showProgress(call, started.rollout, options, terminal);
+    const waits = ({ active }: Change) => active && !options.once && !options.interrupt?.aborted;
+    const change = started.change && (await pollChange(call, started.change, waits));
+    const decision = { isUndone: Boolean(change?.undoneBy), undoDeclined: change?.undoDeclined ?? '' };
+    ended = { rollout: progress.rollout, change };
+    document = await showSummary(call, progress, options, decision);
+  }
+  write(`${resultLines(ended, view).join('\n')}\n`);
+  if (options.json) terminal.out(jsonDocument({ ...document, ...changeProperties(ended.change) }));
+  return ended;
+}
+
+/** Waits until the change has a rollout, or has ended without one. */
+async function untilRollout(call: Call, first: Change): Promise<Resolved> {
+  const change = await pollChange(call, first, ({ active, rollout }) => active && rollout === '');
+  return await resolveId({ call }, change.id);
+}
+
+async function pollChange(call: Call, first: Change, waits: (change: Change) => boolean): Promise<Change> {
+  for (;;) {
+    const { change = first } = await call(changes.getChange, { id: first.id });
+    if (!waits(change)) return change;
+    await setTimeout(pollIntervalMs);
+  }
+}
+
+function documentWithoutRollout({ stopMessage: stopped }: Change): object {
+  return { operation: 'update', dryRun: false, results: [], untouched: [], stopped, continueCommand: '' };
+}
+
+function changeProperties(change: Change | undefined): object {
+  if (change === undefined) return {};
+  const { id, title, author, result, machines, frozen, unfrozen } = change;
+  return { change: id, title, author, result: enumName(ChangeResult, result), machines, frozen, unfrozen };
+}
+
+/** @throws SilentExitError unless the rollout and the change's waiting machines have succeeded */
+function checkResult({ rollout, change }: Resolved, flags: EndFlags): void {
+  if (rollout !== undefined) checkEnd(rollout, flags);
+  if (change === undefined) return;
+  const { failed = 0, unfinished = 0 } = change.machines ?? {};
+  const hasFailed = failed > 0 || change.result === ChangeResult.FAILED;
+  // A rollout that exists has explained an incomplete result above.
+  const isIncomplete = !rollout && change.result === ChangeResult.INCOMPLETE;
+  const isExcused = flags.allowAbsent && unfinished > 0 && change.stopReason === '';
+  if (hasFailed || ((isIncomplete || unfinished > 0) && !isExcused))
+    throw new SilentExitError(exitCodes.failed);
+}

@@ -23,6 +23,7 @@ import {
   WebhookServiceService,
 } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { CommandError } from '../../command-error.js';
+import { listChanges } from '../../connection/changes.js';
 import { type Connection, withProvisioner } from '../../connection/connect.js';
 import { extra, extraTimeoutMs } from '../../connection/extra.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
@@ -65,16 +66,20 @@ export function defineStatus(command: Command, terminal: Terminal): void {
   );
 }
 
-async function extrasOf({ call }: Provisioner, { verbose }: Pick<Options, 'verbose'>): Promise<StatusExtras> {
+async function extrasOf(
+  { call }: Provisioner,
+  { verbose, json }: Pick<Options, 'verbose' | 'json'>,
+): Promise<StatusExtras> {
   const everyNode = { filter: undefined };
-  const [webhooks, health, pending, rollouts, totals] = await Promise.all([
+  const [webhooks, health, pending, rollouts, changes, totals] = await Promise.all([
     extra(call(WebhookServiceService.listWebhooks, {}, extraTimeoutMs)),
     extra(call(FleetServiceService.getFleetHealth, everyNode)),
     extra(call(IdentityServiceService.listPendingMachines, {}, extraTimeoutMs)),
     extra(call(RolloutServiceService.listRollouts, {}, extraTimeoutMs)),
+    json ? undefined : extra(listChanges({ call }, extraTimeoutMs)),
     verbose ? extra(call(FleetServiceService.getFleetTotals, everyNode, extraTimeoutMs)) : undefined,
   ]);
-  return { webhooks, health, pending, rollouts, totals };
+  return { webhooks, health, pending, rollouts, changes, totals };
 }
 
 async function printDocument(
@@ -83,7 +88,7 @@ async function printDocument(
   terminal: Terminal,
 ): Promise<void> {
   const [extras, problems] = await Promise.all([
-    extrasOf(provisioner, {}),
+    extrasOf(provisioner, { json: true }),
     extra(
       provisioner.call(InspectionServiceService.listNodeProblems, { limit: namesPerProblem }, extraTimeoutMs),
     ),

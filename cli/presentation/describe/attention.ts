@@ -1,9 +1,19 @@
 // Describes the nodes and rollouts that need an operator, for the commands and the dashboard.
 
+import type { Change, NodeNames } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
+import { shortRevision, withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { undoCaution, undoChangeCommand } from './changes.js';
+import { counted, joinSentences } from '../../../shared/text.js';
+import { changeName, undoCaution, undoChangeCommand } from './changes.js';
+
+/** Each list has the newest first, and is undefined if it is unknown. */
+export interface History {
+  readonly changes?: readonly Change[] | undefined;
+  readonly rollouts?: readonly Rollout[] | undefined;
+}
 
 const shownNames = 3;
 
@@ -17,6 +27,63 @@ export function failedProfileAdvice(rollout: Rollout): string {
   const command = revertCommand(rollout);
   if (command === undefined) return failedProfile.text;
   return `${failedProfile.text} To revert it, run "${command}". ${undoCaution(rollout.undoFailedOn)}`.trimEnd();
+}
+
+/** Returns the advice for a change whose failed content is still served, without a final full stop. */
+export function failedChangeAdvice(change: Change): string {
+  const fix = 'publish a fix with "slipway apply"';
+  if (change.undoRevision === '') return `Correct the profile or the machines, and ${fix}`;
+  return joinSentences(
+    `Undo the change with "${undoChangeCommand(change.id)}", or ${fix}`,
+    undoCaution(change.undoFailedOn),
+  );
+}
+
+/** Returns a sentence with the command that undoes what has failed on a node, or empty text if there is none. */
+export function undoAdviceFor(
+  { identity, findings }: NodeRecord,
+  { changes = [], rollouts = [] }: History,
+): string {
+  const causedBy = ({ id, revision }: Rollout) =>
+    findings.some(({ origin }) => origin === id || origin === revision);
+  const rollout = rollouts.find((each) => each.undoRevision && causedBy(each));
+  const change = changes.find((each) =>
+    rollout
+      ? each.id === rollout.undoChange
+      : each.undoRevision !== '' && findings.some((finding) => isFirstFailureOf(each, finding, [identity])),
+  );
+  const command = change ? undoChangeCommand(change.id) : rollout && revertCommand(rollout);
+  if (command === undefined) return '';
+  const name = change ? `change ${changeName(change)}` : 'the change';
+  return `To undo ${name}, run "${command}". ${undoCaution((rollout ?? change)?.undoFailedOn)}`.trimEnd();
+}
+
+/** Returns true if the machines have the finding because their first configuration has failed with the change's content. */
+export function isFirstFailureOf(
+  { revision, machines }: Change,
+  { code, origin = '' }: Pick<Finding, 'code' | 'origin'>,
+  identities: readonly string[],
+): boolean {
+  if (withoutSecrets(origin) === revision) return true;
+  // A machine that is retried after an unrelated change fails with that change's revision.
+  const names = machines?.failures.map(({ identity }) => identity) ?? [];
+  return code === 'PROVISIONING_FAILED' && identities.every((name) => names.includes(name));
+}
+
+/** Returns sentences about what a change has done besides updating nodes: its waiting machines, and freezes. */
+export function changeEffects({ machines, frozen, unfrozen }: Change): string[] {
+  const { failed = 0, failures = [], awaited = 0, unfinished = 0, configured = 0 } = machines ?? {};
+  const failedNames = failures.map(({ identity }) => identity);
+  const waiting = (count: number) => counted(count, 'waiting machine');
+  const named = ({ first, count }: NodeNames) => `${counted(count, 'node')}: ${examples(first, count)}`;
+  return [
+    failed > 0 ? `Failed on ${waiting(failed)}: ${examples(failedNames, failed)}.` : '',
+    configured > 0 ? `Configured ${waiting(configured)}.` : '',
+    awaited > 0 ? `Is configuring ${waiting(awaited)}.` : '',
+    unfinished > 0 ? `${waiting(unfinished)} had no result when the wait ended.` : '',
+    frozen?.count ? `Froze ${named(frozen)}.` : '',
+    unfrozen?.count ? `Ended the freeze of ${named(unfrozen)}.` : '',
+  ].filter(Boolean);
 }
 
 /** An older provisioner names only the revision to go back to. */

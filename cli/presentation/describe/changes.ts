@@ -3,9 +3,11 @@
 import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { shortChange } from '../../../shared/model/change-id.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { enumName } from '../text/enum-name.js';
 import type { Style } from '../text/style.js';
+import { shortCommit } from './revisions.js';
 
 const styles: Partial<Record<ChangeResult, Style>> = {
   [ChangeResult.SUCCEEDED]: 'good',
@@ -30,6 +32,22 @@ export function changeTitle({ id, title }: Pick<Change, 'id' | 'title'>): string
 /** Returns printable text, such as `alice (applied by ci)`. Only the admin's name is verified, so it is always shown. */
 export function changeAuthor({ author, startedBy }: Pick<Change, 'author' | 'startedBy'>): string {
   return printable(author && author !== startedBy ? `${author} (applied by ${startedBy})` : startedBy);
+}
+
+/** Returns printable text, such as `f151ec66 "Greet visitors"`. */
+export function changeName(change: Pick<Change, 'id' | 'title'>): string {
+  const id = printable(shortChange(change.id));
+  return change.title ? `${id} "${changeTitle(change)}"` : id;
+}
+
+/** Returns the IDs that only --verbose shows. */
+export function changeIds({ revision, commit, rollout }: Change): string {
+  const ids = [
+    `revision ${shortRevision(revision)}`,
+    commit && `commit ${shortCommit(commit, 8)}`,
+    rollout && `rollout ${rollout}`,
+  ];
+  return printable(ids.filter(Boolean).join(', '));
 }
 
 /** Returns the command that undoes a change. */

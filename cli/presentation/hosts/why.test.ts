@@ -1,8 +1,11 @@
 import { describe, expect, test } from 'vitest';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { GetHostResponse, WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
+import { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.js';
+import type { History } from '../describe/attention.js';
 import { whyLines } from './why.js';
 
 type Given = NonNullable<Parameters<typeof GetHostResponse.create>[0]>;
@@ -17,7 +20,7 @@ const failed = {
 };
 const backoff = { cause: WaitCause.BACKOFF, until: fromNoon(252), message: 'What to do: wait' };
 
-function why(given: Given, columns?: number): string {
+function why(given: Given, columns?: number, history?: History): string {
   const record = {
     identity: 'n1',
     health: NodeHealth.FAILING,
@@ -25,7 +28,9 @@ function why(given: Given, columns?: number): string {
     findings: [failed],
     ...given.record,
   };
-  return whyLines(GetHostResponse.create({ ...given, record }), { ...plainView, columns }).join('\n');
+  return whyLines(GetHostResponse.create({ ...given, record }), { ...plainView, columns }, history).join(
+    '\n',
+  );
 }
 
 test('shows the health, the cause, the escaped details, one piece of advice and the next attempt', () => {
@@ -36,6 +41,32 @@ It could not be provisioned.
 
 What to do: Fix the hook.
 The next attempt is in 4 min 12 s, at 12:04:12.`);
+});
+
+describe('after a failed change', () => {
+  const change = Change.create({
+    id: 'c0ffee00-1',
+    title: hostileTitle.typed,
+    revision: 'abc',
+    undoRevision: 'old',
+  });
+  const rollout = Rollout.create({ id: 'r1', revision: 'abc', undoRevision: 'old', undoChange: change.id });
+  const whyAfter = (origin: string, history: History) =>
+    why({ record: { findings: [{ ...failed, origin }] } }, undefined, history);
+
+  test.each([
+    ['r1', [rollout]],
+    ['abc-secrets', []],
+  ])('names the undo for a finding with the origin %s', (origin, rollouts) => {
+    expect(whyAfter(origin, { changes: [change], rollouts })).toContain(
+      `To undo change c0ffee00 "${hostileTitle.shown}", run "slipway apply --undo c0ffee00".`,
+    );
+  });
+
+  test('names no undo for another cause, or if the provisioner advises none', () => {
+    expect(whyAfter('r0', { changes: [change], rollouts: [rollout] })).not.toContain('undo');
+    expect(whyAfter('abc', { changes: [{ ...change, undoRevision: '' }] })).not.toContain('undo');
+  });
 });
 
 test.each([

@@ -3,6 +3,7 @@
 import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type GetHostResponse, WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { type History, undoAdviceFor } from '../describe/attention.js';
 import { adviceLine, causeOf, healthOf, healthStyles, isFreeze, summaryOf } from '../describe/findings.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
 import { unexplainedRefusals } from '../fleet/refusals.js';
@@ -41,8 +42,8 @@ const alwaysShown: readonly string[] = ['FROZEN', 'UPGRADE_IGNORED', 'NOT_SEEN_S
 const delays: readonly WaitCause[] = [WaitCause.BACKOFF, WaitCause.DEFERRED, WaitCause.HOLD];
 
 /** Falls back to the host's details if the provisioner has not diagnosed the node. */
-export function whyLines(response: GetHostResponse, view: View): string[] {
-  const explanation = explainNode(response, view);
+export function whyLines(response: GetHostResponse, view: View, history: History = {}): string[] {
+  const explanation = explainNode(response, view, history);
   if (explanation === undefined) return hostDetails(response, view);
   const { verdict, summary, details, nextSteps, otherProblems } = explanation;
   const hint = 'Add --verbose for the details and the next step of each problem.';
@@ -61,8 +62,16 @@ function section(paragraphs: readonly string[], view: View): string[] {
     : ['', ...paragraphs.flatMap((text) => indented(text, 0, view.columns))];
 }
 
-/** Returns undefined if the node has no record, or the provisioner is too old to diagnose it. */
-export function explainNode(response: GetHostResponse, view: View): Explanation | undefined {
+/**
+ * Returns undefined if the node has no record, or the provisioner is too old to diagnose it.
+ *
+ * @param history to name the undo of a change that has failed on the node
+ */
+export function explainNode(
+  response: GetHostResponse,
+  view: View,
+  history: History = {},
+): Explanation | undefined {
   const { record } = response;
   const health = record && healthOf(record);
   if (record === undefined || health === undefined) return undefined;
@@ -77,7 +86,11 @@ export function explainNode(response: GetHostResponse, view: View): Explanation 
     summary:
       sentence(`It ${summaryOf(record)}`) + (response.matchesNoProfile ? ' No profile matches it.' : ''),
     details: first === undefined || isFreeze(first) ? [] : printableLines(first.details),
-    nextSteps: [adviceLine(first?.advice ?? ''), nextAttempt(response, view)].filter(Boolean),
+    nextSteps: [
+      adviceLine(first?.advice ?? ''),
+      undoAdviceFor(record, history),
+      nextAttempt(response, view),
+    ].filter(Boolean),
     otherProblems: [
       ...others.map((finding) => sentence(`Also, it ${causeOf(finding)}`)),
       ...unexplainedRefusals(response, shown, view),

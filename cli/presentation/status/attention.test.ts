@@ -1,13 +1,15 @@
 import { describe, expect, test } from 'vitest';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import {
   Rollout,
   RolloutOperation,
   RolloutState,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { plainView } from '../../../test/support/views.js';
+import { hostileTitle, plainView } from '../../../test/support/views.js';
 import { CommandError } from '../../command-error.js';
 import { attentionOf, gapsOf, type Lists } from './attention.js';
 
@@ -152,6 +154,74 @@ describe('one cause makes one entry', () => {
   });
 });
 
+describe('a failed change', () => {
+  const change = Change.create({
+    id: 'c0ffee00-1',
+    title: hostileTitle.typed,
+    revision: 'abc',
+    result: ChangeResult.FAILED,
+    undoRevision: 'old',
+  });
+  const failures = [{ identity: 'new', reason: 'ACTIVATION_FAILED', message: '' }];
+  const onMachine = Change.create({ ...change, machines: { failed: 1, failures } });
+  const listsOf = (changes: Change[], ...rollouts: Rollout[]) => ({
+    changes: { changes },
+    rollouts: { rollouts },
+  });
+
+  test('is named by its title and its ID instead of its rollout', () => {
+    const rollout = { ...failedUpdate, change: change.id, advice: 'Run "slipway rollout show r1"' };
+    expect(entriesOf([], {}, listsOf([{ ...change, rollout: 'r1' }], rollout))).toMatchObject([
+      {
+        title: `Change c0ffee00 "${hostileTitle.shown}" failed: 0 updated, 1 failed, 2 untouched.`,
+        advice: 'Run "slipway rollout show c0ffee00"',
+      },
+    ]);
+  });
+
+  test.each(['abc', 'abc-secrets', 'later'])(
+    'has one entry with a machine that has failed with %s',
+    (origin) => {
+      expect(
+        entriesOf([group('PROVISIONING_FAILED', 'new', origin)], {}, listsOf([onMachine])),
+      ).toMatchObject([
+        {
+          topic: 'CHANGE',
+          title: `Change c0ffee00 "${hostileTitle.shown}" failed.`,
+          output: ['exit 1', '\\u{1b}[2J'],
+          advice: expect.stringContaining('"slipway apply --undo c0ffee00"'),
+        },
+      ]);
+    },
+  );
+
+  test('does not advise resuming the rollout that a machine has stopped', () => {
+    const stopped = {
+      ...failedUpdate,
+      change: change.id,
+      failed: 0,
+      servesFailedProfile: false,
+      advice: 'Resume',
+    };
+    const entries = entriesOf(
+      [group('OUTDATED', 'b')],
+      {},
+      listsOf([{ ...onMachine, rollout: 'r1' }], stopped),
+    );
+    expect(entries).toMatchObject([{ advice: expect.stringMatching(/^Undo the change/) }]);
+  });
+
+  test('has an entry without an undo only while a machine fails with the current revision', () => {
+    const first = { ...onMachine, undoRevision: '' };
+    const failing = [group('PROVISIONING_FAILED', 'new', 'abc')];
+    const topicsOf = (...given: Parameters<typeof entriesOf>) =>
+      entriesOf(...given).map(({ topic }) => topic);
+    expect(topicsOf(failing, {}, listsOf([first]))).toEqual(['CHANGE']);
+    expect(topicsOf([], {}, listsOf([first]))).toEqual([]);
+    expect(topicsOf(failing, {}, listsOf([Change.create({ revision: 'fix' }), first]))).toEqual(['NODES']);
+  });
+});
+
 test('lists the severe entries first, merges the groups of one code, and leaves out notes', () => {
   const causes = [
     group('UPDATE_FAILED', 'a', 'r1'),
@@ -202,6 +272,7 @@ test('lists the rollouts that the provisioner marks, and every stopped one of an
 
 test.each([
   { rollouts: new CommandError('no database') },
+  { changes: new CommandError('no database') },
   { webhooks: new CommandError('no database') },
   { health: GetFleetHealthResponse.create({ unavailable: ['no database'] }) },
 ])('reports a check that failed', (lists) => {

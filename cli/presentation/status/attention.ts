@@ -1,20 +1,32 @@
 // Lists what needs an operator, for `slipway status` and the dashboard. One cause makes one entry, so nodes appear
-// under the problem or the rollout that has caused their findings.
+// under the problem, the change or the rollout that has caused their findings.
 
+import type { Change, ListChangesResponse } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import type { FindingGroup } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import {
   type ListRolloutsResponse,
   type Rollout,
   RolloutOperation,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
+import { shortChange } from '../../../shared/model/change-id.js';
+import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted, joinSentences } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
-import { examples, failedProfile, needsOperator } from '../describe/attention.js';
+import {
+  changeEffects,
+  examples,
+  failedChangeAdvice,
+  failedProfile,
+  isFirstFailureOf,
+  needsOperator,
+} from '../describe/attention.js';
+import { changeName } from '../describe/changes.js';
 import { isFreeze } from '../describe/findings.js';
 import { isDeliberateStop, rolloutTitle, stopCause, totalsOf } from '../describe/rollouts.js';
 import { joinLines, printableLines } from '../text/multiline.js';
@@ -28,6 +40,7 @@ export interface Lists {
   readonly health?: Extra<GetFleetHealthResponse>;
   readonly pending?: Extra<ListPendingMachinesResponse>;
   readonly rollouts?: Extra<ListRolloutsResponse>;
+  readonly changes?: Extra<ListChangesResponse>;
   readonly webhooks?: Extra<ListWebhooksResponse>;
 }
 
@@ -44,6 +57,7 @@ const shownOutput = 5;
 export function attentionOf(status: GetStatusResponse, lists: Lists, view: View): Attention {
   const health = listed(lists.health);
   const rollouts = listed(lists.rollouts)?.rollouts;
+  const changes = listed(lists.changes)?.changes ?? [];
   // A provisioner before 0.6.0 does not group the findings by cause.
   const groups = new Set(health?.causes.length ? health.causes : health?.findings);
   // The findings and the rollouts say more than these problems, and appear sooner.
@@ -57,7 +71,7 @@ export function attentionOf(status: GetStatusResponse, lists: Lists, view: View)
           take(groups, (group) => originOf(group) === entry.code),
         ),
       ),
-    ...rolloutEntries(rollouts ?? [], groups, view),
+    ...changeEntries(changes, rollouts ?? [], groups, view),
   ];
   const machines = waitingMachines(status, listed(lists.pending));
   const isListedMachine = ({ first, identities }: FindingGroup) =>
@@ -76,8 +90,8 @@ export function attentionOf(status: GetStatusResponse, lists: Lists, view: View)
 
 /** Returns why the entries may be incomplete, so that an empty list is not mistaken for a healthy site. */
 export function gapsOf(lists: Lists): string[] {
-  const { health, pending, rollouts, webhooks } = lists;
-  const gaps = [health, pending, rollouts, webhooks].flatMap((response) => {
+  const { health, pending, rollouts, changes, webhooks } = lists;
+  const gaps = [health, pending, rollouts, changes, webhooks].flatMap((response) => {
     if (response instanceof CommandError) return [response.message];
     return response !== undefined && 'unavailable' in response ? response.unavailable : [];
   });
@@ -119,9 +133,79 @@ function merged(groups: readonly FindingGroup[], keyOf = ({ code }: FindingGroup
   return [...byKey.values()];
 }
 
+function changeEntries(
+  changes: readonly Change[],
+  rollouts: readonly Rollout[],
+  groups: Set<FindingGroup>,
+  view: View,
+): Entry[] {
+  const hasFailedUpdate = ({ revision }: Change) =>
+    rollouts.some((each) => each.servesFailedProfile && withoutSecrets(each.revision) === revision);
+  const failed = changes.filter(
+    (change) => !hasFailedUpdate(change) && servesFailedMachines(change, changes[0], groups),
+  );
+  // Resuming the rollout of such a change would spread its content.
+  const open = rollouts.filter((each) => needsOperator(each) && !failed.some(({ id }) => id === each.change));
+  return [
+    ...failed.map((change) => failedMachinesEntry(change, rollouts, groups, view)),
+    ...rolloutEntries(open, changes, groups, view),
+  ];
+}
+
+/** Returns true if the change has failed on waiting machines, and new ones still receive its content. */
+function servesFailedMachines(
+  change: Change,
+  latest: Change | undefined,
+  groups: Set<FindingGroup>,
+): boolean {
+  if (!change.machines?.failed || change.undoneBy !== '') return false;
+  if (change.undoRevision !== '') return true;
+  // The provisioner knows no undo for the first change of a site.
+  return change.revision === latest?.revision && [...groups].some((group) => failedWith(change, group));
+}
+
+function failedWith(change: Change, { code, first, identities }: FindingGroup): boolean {
+  return isFirstFailureOf(change, { code, origin: first?.origin }, identities);
+}
+
+function failedMachinesEntry(
+  change: Change,
+  rollouts: readonly Rollout[],
+  groups: Set<FindingGroup>,
+  view: View,
+): Entry {
+  const rollout = rollouts.find(({ id }) => id === change.rollout);
+  const hasStopped = rollout !== undefined && needsOperator(rollout);
+  const own = take(groups, (group) => failedWith(change, group) || (hasStopped && group.code === 'OUTDATED'));
+  const failure = own.find(isCritical) ?? own.find(({ code }) => code !== 'OUTDATED');
+  const { details, output } = firstCause(failure);
+  const when = change.startedAt ? `, applied at ${formatClock(change.startedAt, view)},` : '';
+  return {
+    topic: 'CHANGE',
+    code: change.id,
+    isSevere: true,
+    title: `Change ${changeName(change)}${when} failed${rollout ? `: ${totalsOf(rollout)}` : ''}.`,
+    details: [
+      failedProfile.title,
+      ...(failure ? [] : changeEffects(change)),
+      ...own.map((group) => sentence(describeGroup(group))),
+      ...details,
+    ],
+    output,
+    advice: joinSentences(
+      isCritical(failure) ? printable(failure?.advice ?? '') : '',
+      failedChangeAdvice(change),
+    ),
+  };
+}
+
 /** Updates that have failed with the same revision share the entry of the latest one. */
-function rolloutEntries(newestFirst: readonly Rollout[], groups: Set<FindingGroup>, view: View): Entry[] {
-  const open = newestFirst.filter(needsOperator);
+function rolloutEntries(
+  open: readonly Rollout[],
+  changes: readonly Change[],
+  groups: Set<FindingGroup>,
+  view: View,
+): Entry[] {
   const causeOf = ({ id, revision, servesFailedProfile }: Rollout) => (servesFailedProfile && revision) || id;
   return open.flatMap((rollout) => {
     const related = open.filter((each) => causeOf(each) === causeOf(rollout));
@@ -134,7 +218,8 @@ function rolloutEntries(newestFirst: readonly Rollout[], groups: Set<FindingGrou
       groups,
       ({ code, first }) => code === 'UPDATE_BLOCKED' && reasons.includes(first?.reason),
     );
-    return rolloutEntry(rollout, [...own, ...blocked], view);
+    const change = changes.find(({ id }) => id === rollout.change);
+    return rolloutEntry(rollout, change, [...own, ...blocked], view);
   });
 }
 
@@ -153,9 +238,17 @@ function isCritical(group: FindingGroup | undefined): boolean {
   return group?.severity === 'CRITICAL';
 }
 
-function rolloutEntry(rollout: Rollout, groups: readonly FindingGroup[], view: View): Entry {
+function rolloutEntry(
+  rollout: Rollout,
+  change: Change | undefined,
+  groups: readonly FindingGroup[],
+  view: View,
+): Entry {
   const { id, failed, servesFailedProfile, endedAt, advice } = rollout;
-  const hasFailed = failed > 0 || servesFailedProfile === true;
+  const hasFailed = failed > 0 || servesFailedProfile === true || change?.result === ChangeResult.FAILED;
+  const name = change ? `Change ${changeName(change)}` : rolloutTitle(rollout);
+  // Every command that takes the rollout's ID also takes that of its change.
+  const ownAdvice = change?.rollout === id ? advice?.replaceAll(id, shortChange(change.id)) : advice;
   const failure = groups.find(isCritical) ?? groups.find(({ first }) => first?.origin === id);
   const { details, output } = firstCause(failure);
   const when = endedAt === undefined ? '' : ` at ${formatClock(endedAt, view)}`;
@@ -163,7 +256,7 @@ function rolloutEntry(rollout: Rollout, groups: readonly FindingGroup[], view: V
     topic: 'ROLLOUT',
     code: id,
     isSevere: hasFailed || !isDeliberateStop(rollout),
-    title: `${rolloutTitle(rollout)} ${hasFailed ? 'failed' : 'stopped'}${when}: ${totalsOf(rollout)}.`,
+    title: `${name} ${hasFailed ? `failed${when}` : `is incomplete, and stopped${when}`}: ${totalsOf(rollout)}.`,
     details: [
       servesFailedProfile ? failedProfile.title : stopCause(rollout),
       ...groups.map((group) => sentence(describeGroup(group))),
@@ -171,7 +264,7 @@ function rolloutEntry(rollout: Rollout, groups: readonly FindingGroup[], view: V
     ].filter(Boolean),
     output,
     // A node whose workload may be down comes before the rollout.
-    advice: printable(joinSentences(isCritical(failure) ? failure?.advice : '', advice)),
+    advice: printable(joinSentences(isCritical(failure) ? failure?.advice : '', ownAdvice)),
   };
 }
 

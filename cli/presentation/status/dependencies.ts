@@ -1,5 +1,6 @@
 // Formats the lines of `slipway status` for the provisioner's components and dependencies.
 
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import type {
   BreakerStatus,
   CredentialStatus,
@@ -14,23 +15,29 @@ import {
   WebhookState,
 } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { noRevisionMessage } from '../../../shared/grpc/obstacle.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
+import { shortRevision, withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
+import { changeAuthor, changeName } from '../describe/changes.js';
 import { enumName } from '../text/enum-name.js';
 import { summariseLines } from '../text/multiline.js';
 import type { StyledText } from '../text/style.js';
 import { formatSince, formatTime, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
 
-export function profilesLines(status: ProfilesStatus | undefined, view: View): StyledText[] {
+/** @param change the latest change that has published a revision; it is named instead of that revision */
+export function profilesLines(status: ProfilesStatus | undefined, view: View, change?: Change): StyledText[] {
   if (status === undefined) return [];
   const { profiles, dataRows, revision, loadedAt, problem, publication } = status;
   if (publication?.whyNone)
     return [{ text: printable(noRevisionMessage(publication.whyNone)), style: 'bad' }];
   const by = publication ? ` published by ${printable(publication.publishedBy)}` : '';
   const counts = `${count(profiles, 'profile')}, ${count(dataRows, 'data row')}`;
-  const inUse = `${counts}; revision ${printable(shortRevision(revision))}${by}, in use ${formatSince(loadedAt, view)}`;
+  const source =
+    change?.revision === withoutSecrets(revision)
+      ? `change ${changeName(change)} by ${changeAuthor(change)}`
+      : `revision ${printable(shortRevision(revision))}${by}`;
+  const inUse = `${counts}; ${source}, in use ${formatSince(loadedAt, view)}`;
   if (problem === '') return [inUse];
   return [inUse, { text: `the changed files are invalid and are not in use${colon(problem)}`, style: 'bad' }];
 }

@@ -1,15 +1,17 @@
 import { describe, expect, test } from 'vitest';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import {
   Rollout,
   RolloutOperation,
   RolloutState,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { toDuration } from '../../../shared/grpc/time.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
+import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.js';
 import { statusLines } from './lines.js';
 
 const healthy: Parameters<typeof GetStatusResponse.create>[0] = {
@@ -213,6 +215,29 @@ test("shows the provisioner's advice for a stopped rollout, and what a rollout w
   expect(text.join('\n')).toMatch(
     /What to do: Run "slipway rollout resume r1".*It waits for 2 absent nodes/s,
   );
+});
+
+test('names a running change and the change in use by their titles', () => {
+  const change = Change.create({
+    id: 'c0ffee00-1',
+    title: hostileTitle.typed,
+    revision: 'abcdef01',
+    rollout: 'r1',
+    startedBy: 'ci',
+    published: true,
+    active: true,
+    result: ChangeResult.RUNNING,
+    machines: { awaited: 2 },
+  });
+  const rollout = Rollout.create({ id: 'r1', operation: RolloutOperation.UPDATE, nodes: 2, untouched: 2 });
+  const status = GetStatusResponse.create({ ...healthy, profiles: { revision: 'abcdef01-99' } });
+  const extras = { health: well, changes: { changes: [change] }, rollouts: { rollouts: [rollout] } };
+  const text = statusLines(status, plainView, extras).join('\n');
+  expect(text).toContain(`c0ffee00 "${hostileTitle.shown}" running: 0 updated, 2 untouched`);
+  expect(text).toContain('Is configuring 2 waiting machines.');
+  expect(text).toContain(`change c0ffee00 "${hostileTitle.shown}" by ci`);
+  expect(text).not.toMatch(/r1|abcdef01/);
+  expect(statusLines(status, plainView, extras, true).join('\n')).toContain('revision abcdef01');
 });
 
 test('does not call a site well if the provisioner is too old to diagnose its nodes', () => {

@@ -1,5 +1,6 @@
 // Formats `slipway status`, starting with whether the site is well. Problems are also clear without colour.
 
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import type {
   GetFleetHealthResponse,
   GetFleetTotalsResponse,
@@ -16,10 +17,11 @@ import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollout
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { assessmentNotes } from '../describe/assessment.js';
-import { needsOperator } from '../describe/attention.js';
+import { changeEffects, needsOperator } from '../describe/attention.js';
+import { changeName, styledChangeResult } from '../describe/changes.js';
 import { adviceLine, healthCounts } from '../describe/findings.js';
 import { outcomeName } from '../describe/outcomes.js';
-import { describeWaiting, operationOf, stateOf, totalsOf } from '../describe/rollouts.js';
+import { describeWaiting, operationOf, rolloutResult, totalsOf } from '../describe/rollouts.js';
 import { totalsLine } from '../fleet/lines.js';
 import { refusalSummaryLines } from '../fleet/refusals.js';
 import { type Field, formatFields } from '../text/fields.js';
@@ -59,12 +61,22 @@ export function statusLines(
   // Discovery can be slow to list the waiting machines, which must not change the verdict.
   const gaps = gapsOf({ ...extras, pending: undefined });
   const nextExpiry = formatTime(health?.nextExpiryAt, view);
+  const rollouts = listed(extras.rollouts)?.rollouts ?? [];
+  const changes = listed(extras.changes)?.changes ?? [];
+  const published = verbose ? undefined : changes.find(({ published }) => published);
   const fields: Field[] = [
     ['nodes', [nodesLine(health), ...gaps.map((gap) => `incomplete: ${gap}`), ...assessmentNotes(health)]],
     ['notes', notes.map(describeNote)],
-    ['rollouts', (listed(extras.rollouts)?.rollouts ?? []).flatMap(rolloutLines)],
+    ['changes', changes.flatMap((change) => changeLines(change, rollouts))],
+    [
+      'rollouts',
+      rollouts.filter(({ id }) => !changes.some(({ rollout }) => rollout === id)).flatMap(rolloutLines),
+    ],
     ['credentials', nextExpiry && `the next expiry of a node's credential is ${nextExpiry}`],
-    ['profiles', profilesLines(status.profiles, view).filter((line) => verbose || !isHighlighted(line))],
+    [
+      'profiles',
+      profilesLines(status.profiles, view, published).filter((line) => verbose || !isHighlighted(line)),
+    ],
     // Anyone can be refused, so a refusal does not change the verdict.
     ['refused', refusalSummaryLines(status.refusals, view)],
     ['provisioner', provisionerLine(status, view, verbose)],
@@ -113,12 +125,28 @@ function nodesLine(health: GetFleetHealthResponse | undefined): string {
   return `${count(nodes.total, 'node')}: ${healthCounts(nodes, { colour: false })}`;
 }
 
-/** Describes a rollout that runs or waits. One that needs an operator has an entry instead. */
+/** Describes a change that runs or waits. */
+function changeLines(change: Change, rollouts: readonly Rollout[]): string[] {
+  const rollout = rollouts.find(({ id }) => id === change.rollout);
+  if (!change.active && !(rollout && isInProgress(rollout))) return [];
+  const totals = rollout ? `: ${totalsOf(rollout)}` : '';
+  const notes = [rollout ? describeWaiting(rollout) : '', ...changeEffects(change)].filter(Boolean);
+  return [
+    `${changeName(change)} ${styledChangeResult(change.result).text}${totals}`,
+    ...notes.map((note) => `  ${note}`),
+  ];
+}
+
 function rolloutLines(rollout: Rollout): string[] {
-  const { id, waitingFor, endedAt } = rollout;
-  const summary = printable(`${operationOf(rollout)} ${id} ${stateOf(rollout)}: ${totalsOf(rollout)}`);
-  if (waitingFor !== undefined) return [summary, `  ${describeWaiting(rollout)}`];
-  return endedAt === undefined && !needsOperator(rollout) ? [summary] : [];
+  if (!isInProgress(rollout)) return [];
+  const result = styledChangeResult(rolloutResult(rollout)).text;
+  const summary = printable(`${operationOf(rollout)} ${rollout.id} ${result}: ${totalsOf(rollout)}`);
+  return rollout.waitingFor === undefined ? [summary] : [summary, `  ${describeWaiting(rollout)}`];
+}
+
+/** Returns true if the rollout runs or waits. One that needs an operator has an entry instead. */
+function isInProgress(rollout: Rollout): boolean {
+  return rollout.waitingFor !== undefined || (rollout.endedAt === undefined && !needsOperator(rollout));
 }
 
 function provisionerLine(status: GetStatusResponse, view: View, verbose: boolean): string {

@@ -26,8 +26,8 @@ import {
 
 /** One cause that needs an operator. All text is safe for a terminal. */
 export interface Entry {
-  readonly topic: 'SERVICE' | 'NODES' | 'ROLLOUT' | 'MACHINES';
-  /** The kind of the problem, the code of the finding or the ID of the rollout. */
+  readonly topic: 'SERVICE' | 'NODES' | 'ROLLOUT' | 'CHANGE' | 'MACHINES';
+  /** The kind of the problem, the code of the finding or the ID of the rollout. A CHANGE needs no rollout, and has its own ID. */
   readonly code: string;
   /** The reason of the nodes' failure, if they have one. */
   readonly reason?: string | undefined;

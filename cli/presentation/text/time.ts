@@ -33,6 +33,11 @@ export function formatRoughSpan(ms: number): string {
   return `${Math.floor(Math.max(ms, 0) / unit)} ${name}`;
 }
 
+/** Returns `4 min` for a time in the past. Empty if unset. */
+export function formatAge(date: Date | undefined, view: View): string {
+  return date === undefined ? '' : formatRoughSpan(view.now - date.getTime());
+}
+
 /** Formats a protobuf Duration. Empty if unset. */
 export function formatWireDuration(duration: Span): string {
   return duration === undefined ? '' : formatSpan(fromDuration(duration));

@@ -425,6 +425,16 @@ it('advises an update only with a caution if the content has failed on another n
   for (const advice of [adviceOf(['n1']), adviceOf(['n2'], 'db')]) expect(advice).not.toContain('failed on');
 });
 
+it('warns that new machines receive the failed content, for as long as the profile has it', () => {
+  const failure = { reason: 'ACTIVATION_FAILED', profile: 'web', revision: 'abc' };
+  const rollbacks = { runId: runIdAt(hours(-1)), count: 1 };
+  const adviceWith = (profile: string) =>
+    problems({ ...failure, state: 'FAILED', rollbacks }, { failedProfiles: new Map([[profile, ['n1']]]) })[0]
+      ?.advice;
+  expect(adviceWith('web')).toMatch(/^New machines of its profile still receive the failed content\. Fix/);
+  expect(adviceWith('db')).toMatch(/^Fix/);
+});
+
 describe('an ignored upgrade', () => {
   const ignoredUpgrade = { version: '2.0.0', runId: runIdAt(hours(-100)) };
   const node = { version: '1.0.0', ignoredUpgrade };

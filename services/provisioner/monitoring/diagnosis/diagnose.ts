@@ -2,6 +2,7 @@
 
 import { pausedAdvice } from '../../../../shared/grpc/obstacle.js';
 import { renderAdvice, type Step, stepsOf } from '../../../../shared/model/advice.js';
+import { contentFailureOf } from '../../model/content-failure.js';
 import type { Diagnosis, Finding, Health } from '../../model/finding.js';
 import { conditionOf } from '../../model/node-condition.js';
 import { type Assessment, isUpToDate, type NodeRecord } from '../../model/node-record.js';
@@ -19,6 +20,14 @@ type Found = Occurrence & { readonly code: FindingCode };
 
 const failingHelperAdvice =
   'The helper fails for every node, so fix it first; "slipway status" shows the error';
+
+const contentFailureCodes: readonly FindingCode[] = [
+  'ROLLBACK_FAILED',
+  'UPDATE_UNANSWERED',
+  'PROVISIONING_FAILED',
+  'UPDATE_FAILED',
+  'AGENT_FELL_BACK',
+];
 
 const orderedRules = findingCodes.map((code) => [code, rules[code]] as const);
 
@@ -84,7 +93,18 @@ function adviceOf(own: Found, all: readonly Found[], { record, site }: Subject):
   const known = { ...circumstancesOf(site.traits, record), identity: record.identity, nodeKey };
   const steps = stepsOf([remedy, advice], known);
   const caution = obstacleTo(steps, all, site) ?? failureElsewhere(steps, record, site);
-  return renderAdvice([caution ?? [], steps], known);
+  return renderAdvice([riskToNewMachines(own, record, site) ?? [], caution ?? [], steps], known);
+}
+
+/** Returns a warning if the finding is about content that has failed on the node, and that its profile still has. */
+function riskToNewMachines(
+  { code }: Found,
+  record: NodeRecord,
+  { failedProfiles }: SiteState,
+): string | undefined {
+  const profile = record.assessment?.inputs?.profile ?? record.profile ?? '';
+  if (!contentFailureCodes.includes(code) || !failedProfiles?.has(profile)) return undefined;
+  return contentFailureOf(record) && 'New machines of its profile still receive the failed content';
 }
 
 function failureElsewhere(
