@@ -130,9 +130,22 @@ export interface ApplyOptions extends Filter<Omit<changes.ChangeOptions, 'filter
   readonly commit?: string | undefined;
   /** The `proposal.base` of a review. The call then fails with REVISION_CHANGED if anyone has published since. */
   readonly base?: string | undefined;
+  /** One line that describes the change. The provisioner keeps 200 characters, and otherwise describes the change itself. */
+  readonly title?: string | undefined;
+  /** The person who wrote the change. It is not verified. */
+  readonly author?: string | undefined;
+  /** Limits the update to the nodes that a review has shown, and to the machines that have arrived since. */
+  readonly reviewed?:
+    | {
+        /** Up to 100,000 names: from each page, `booting` and the `selected` nodes that are not `outOfScope`. */
+        readonly identities: readonly string[];
+        /** That of the first page. */
+        readonly plannedAt: Date;
+      }
+    | undefined;
 }
 
-export type UndoOptions = Omit<ApplyOptions, 'profilesFile' | 'commit' | 'undoOnFailure'>;
+export type UndoOptions = Omit<ApplyOptions, 'profilesFile' | 'commit' | 'undoOnFailure' | 'reviewed'>;
 
 /** One page of a review. Its numbers cover only this page. */
 export interface ChangeReview extends changes.PlanChangeResponse {

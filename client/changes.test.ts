@@ -1,5 +1,7 @@
+import { status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
 import { NodeFilter } from '../shared/gen/slipway/provisioner/v1/fleet.js';
+import { RpcError } from '../shared/grpc/errors.js';
 import { type ChangeCalls, Changes } from './changes.js';
 import { SettingsError } from './settings-error.js';
 import { SlipwayError, type StatusCode } from './slipway-error.js';
@@ -8,7 +10,8 @@ vi.mock('node:timers/promises', () => ({ setTimeout: async () => {} }));
 
 const files = { files: { 'profiles.yaml': 'profiles: []' } };
 const change = { id: 'c1', active: false };
-const refusal = (code: StatusCode, reason = '') => new SlipwayError(code, 'refused', { reason });
+const refusal = (code: StatusCode, reason = '') =>
+  new SlipwayError(code, 'refused', { reason, cause: new RpcError(status[code], 'refused', { reason }) });
 const lost = refusal('UNAVAILABLE');
 const unknownCandidate = refusal('FAILED_PRECONDITION', 'CANDIDATE_UNKNOWN');
 const notFound = refusal('NOT_FOUND', 'CHANGE_NOT_FOUND');
@@ -33,6 +36,7 @@ function scripted(script: Readonly<Record<string, readonly object[]>>) {
     nodeFilter: (filter) => NodeFilter.create(filter),
     assessed: () => call({ path: 'GetFleetHealth' }, {}),
     warn: (message) => warnings.push(message),
+    shortTimeoutMs: 50,
     longTimeoutMs: 1,
     closed: new AbortController().signal,
   });
@@ -42,7 +46,7 @@ function scripted(script: Readonly<Record<string, readonly object[]>>) {
 test('proposes the files, and applies them with the options and the reviewed base', async () => {
   const { changes, requests } = scripted({ ApplyChange: [{ change }] });
   const options = { commit: 'ab', base: 'b0', wait: 2_000, undoOnFailure: true, filter: { match: 'web-*' } };
-  expect(await changes.apply(files, options)).toBe(change);
+  expect(await changes.apply(files, options)).toEqual(change);
   expect(requests).toMatchObject({
     ProposeRevision: [{ files: { profilesFile: 'profiles.yaml', files: [{ path: 'profiles.yaml' }] } }],
     ApplyChange: [
@@ -54,6 +58,23 @@ test('proposes the files, and applies them with the options and the reviewed bas
       },
     ],
   });
+});
+
+test('sends the title, the author and the reviewed nodes', async () => {
+  const { changes, requests } = scripted({ ApplyChange: [{ change }] });
+  const options = {
+    title: 'Greet',
+    author: 'Ann',
+    reviewed: { identities: ['web-1'], plannedAt: new Date(1) },
+  };
+  await changes.apply(files, options);
+  expect(requests.ApplyChange).toMatchObject([options]);
+});
+
+test('does not send a change again that the provisioner has stored during an outage', async () => {
+  const { changes, requests } = scripted({ ApplyChange: [lost], GetChange: [lost, { change }] });
+  expect(await changes.apply(files, {})).toEqual(change);
+  expect(requests.ApplyChange).toHaveLength(1);
 });
 
 test("undoes a change by its full ID, with the earlier revision's commit", async () => {
@@ -72,7 +93,10 @@ test.each([
     { batchSize: 2, batchPercent: 0, wait: { seconds: 1n } },
   ],
 ])('gives an undo the pace of its change, unless %j sets another', async (given, options) => {
-  const proposed = { proposal: { id: 'r0' }, defaults: { batchSize: 10, batchPercent: 5, wait: 1_800_000 } };
+  const proposed = {
+    proposal: { id: 'r0' },
+    defaults: { batchSize: 10, batchPercent: 5, wait: { seconds: 1_800n } },
+  };
   const { changes, requests } = scripted({ ProposeUndo: [proposed], ApplyChange: [{ change }] });
   await changes.apply({ undo: 'c0' }, given);
   expect(requests.ApplyChange).toMatchObject([{ options }]);
@@ -82,12 +106,15 @@ test('waits for the assessment only before it selects by health or finding', asy
   const stalled = refusal('UNAVAILABLE', 'ASSESSMENT_STALLED');
   const { changes } = scripted({ GetFleetHealth: [stalled], ApplyChange: [{ change }] });
   await expect(changes.apply(files, { filter: { findings: ['OUTDATED'] } })).rejects.toBe(stalled);
-  expect(await changes.apply(files, { filter: { match: 'web-*' } })).toBe(change);
+  expect(await changes.apply(files, { filter: { match: 'web-*' } })).toEqual(change);
 });
 
 test('repeats the same request after a lost reply or a lost candidate', async () => {
-  const { changes, requests } = scripted({ ApplyChange: [lost, unknownCandidate, { change }] });
-  expect(await changes.apply(files, {})).toBe(change);
+  const { changes, requests } = scripted({
+    ApplyChange: [lost, unknownCandidate, { change }],
+    GetChange: [notFound],
+  });
+  expect(await changes.apply(files, {})).toEqual(change);
   expect(requests.ProposeRevision).toHaveLength(2);
   expect(requests.ApplyChange).toEqual(Array(3).fill({ ...requests.ApplyChange?.[0], base: 'b1' }));
 });
@@ -101,8 +128,8 @@ test.each([refusal('ABORTED', 'REVISION_CHANGED'), unknownCandidate])(
 
 test('looks the change up if the retry of a lost reply is refused', async () => {
   const changed = refusal('ABORTED', 'REVISION_CHANGED');
-  const applied = scripted({ ApplyChange: [lost, changed], GetChange: [{ change }] });
-  expect(await applied.changes.apply(files, {})).toBe(change);
+  const applied = scripted({ ApplyChange: [lost, changed], GetChange: [notFound, { change }] });
+  expect(await applied.changes.apply(files, {})).toEqual(change);
   const absent = scripted({ ApplyChange: [lost, changed], GetChange: [notFound] });
   await expect(absent.changes.apply(files, {})).rejects.toBe(changed);
 });
@@ -131,6 +158,9 @@ test.each([
   [{ files: { 'profiles.yaml': 1 } }, {}],
   [files, { skipped: 'web-1' }],
   [files, { wait: '5m' }],
+  [files, { title: 1 }],
+  [files, { reviewed: ['web-1'] }],
+  [files, { reviewed: { identities: [] } }],
 ])('refuses %j with %j before any call', async (source, options) => {
   const { changes, requests } = scripted({});
   await expect(changes.apply(source as typeof files, options as object)).rejects.toThrow(SettingsError);
@@ -149,7 +179,7 @@ test('continues a review at the same page after a lost candidate', async () => {
 test('waits through an outage, with one warning, until the change has ended', async () => {
   const active = { change: { ...change, active: true } };
   const { changes, requests, warnings } = scripted({ GetChange: [active, lost, lost, { change }] });
-  expect(await changes.wait('r1', undefined)).toBe(change);
+  expect(await changes.wait('r1', undefined)).toEqual(change);
   expect(requests.GetChange?.map(({ id }) => id)).toEqual(['r1', 'c1', 'c1', 'c1']);
   expect(warnings).toHaveLength(1);
 });

@@ -1,33 +1,33 @@
-// Proposes, reviews, applies and follows changes. The provisioner carries them out.
+// Implements the client's methods for changes: validates their options, and converts them to and from wire types.
 
 import { randomUUID } from 'node:crypto';
-import { setTimeout } from 'node:timers/promises';
+import { messageOf } from '../shared/errors.js';
 import type * as readable from '../shared/gen/readable/slipway/provisioner/v1/changes.js';
-import type { ProposeRevisionResponse } from '../shared/gen/readable/slipway/provisioner/v1/revisions.js';
 import {
+  type Change,
   ChangeOptions,
   ChangeServiceService as changes,
+  type ProposeUndoResponse,
+  type ReviewedNodes,
 } from '../shared/gen/slipway/provisioner/v1/changes.js';
 import type { NodeFilter } from '../shared/gen/slipway/provisioner/v1/fleet.js';
-import { RevisionServiceService as revisions } from '../shared/gen/slipway/provisioner/v1/revisions.js';
 import { toDuration } from '../shared/grpc/time.js';
 import type { ApplyOptions, ChangeReview, ProfileFiles } from './api.js';
-import { pagesOf } from './pages.js';
+import { ChangeApi, type ChangeSource, UncertainChangeError, type WireCall } from './change-api.js';
+import { readableMessage } from './readable.js';
 import { SettingsError } from './settings-error.js';
-import { SlipwayError, type StatusCode } from './slipway-error.js';
+import { SlipwayError } from './slipway-error.js';
 import type { Method } from './transport.js';
 
 export interface ChangeCalls {
-  /** Rejects with SlipwayError. Without `timeoutMs`, the call has the short deadline. */
-  call<Readable, Req>(
-    method: Method<Req, object>,
-    request: NoInfer<Req>,
-    timeoutMs?: number,
-  ): Promise<Readable>;
+  /** Rejects with SlipwayError. */
+  call<Req, Res>(method: Method<Req, Res>, request: Req, timeoutMs: number): Promise<Res>;
   nodeFilter(filter: object | undefined): NodeFilter;
   /** Resolves once the provisioner has assessed every node. */
   assessed(): Promise<unknown>;
   warn(message: string): void;
+  /** The deadline of a lookup, and the time for which `apply` retries one. */
+  readonly shortTimeoutMs: number;
   /** The deadline of the calls that carry the files or plan the fleet. */
   readonly longTimeoutMs: number;
   readonly closed: AbortSignal;
@@ -36,138 +36,85 @@ export interface ChangeCalls {
 /** The files to publish, or the ID of the change to undo. */
 type Source = { readonly files: ProfileFiles } | { readonly undo: string };
 
-interface Candidate {
-  readonly proposal: ProposeRevisionResponse;
-  readonly undo?: readable.ProposeUndoResponse;
-}
-
-const maxAttempts = 5;
-const retryDelayMs = 500;
-const pollIntervalMs = 500;
-
-/** After these, the provisioner may or may not have carried out the request. */
-const outageCodes: readonly StatusCode[] = ['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'CANCELLED'];
+const lookups: readonly string[] = [changes.getChange.path, changes.listChanges.path];
 
 export class Changes {
   readonly #calls: ChangeCalls;
+  readonly #api: ChangeApi;
 
   constructor(calls: ChangeCalls) {
     this.#calls = calls;
+    this.#api = new ChangeApi(this.#call);
   }
 
-  list(): Promise<readable.ListChangesResponse> {
-    return this.#call(changes.listChanges, {});
+  async list(): Promise<readable.ListChangesResponse> {
+    return readableMessage('ListChangesResponse', await this.#call(changes.listChanges, {}));
   }
 
   async get(id: string): Promise<readable.Change> {
-    return changeOf(await this.#call(changes.getChange, { id }));
+    return readableChange(await this.#api.get(id));
   }
 
   async stop(id: string): Promise<readable.Change> {
-    return changeOf(await this.#call(changes.stopChange, { id }, this.#calls.longTimeoutMs));
+    return readableChange(await this.#api.stop(id));
   }
 
   async *review(
-    source: Source,
-    given: ApplyOptions & { readonly full?: boolean | undefined },
+    given: Source,
+    options: ApplyOptions & { readonly full?: boolean | undefined },
   ): AsyncGenerator<ChangeReview, void, undefined> {
-    const options = await this.#prepare(given);
-    const candidate = await this.#propose(source, given);
-    const request = {
-      revision: candidate.proposal.id,
-      options: withUndo(options, candidate.undo),
-      full: given.full ?? false,
+    const source = wireSource(given, options);
+    const prepared = await this.#prepare(options);
+    const { proposal, undo } = await this.#api.propose(source);
+    const request = { revision: proposal.id, options: withUndo(prepared, undo), full: options.full ?? false };
+    const candidate: Pick<ChangeReview, 'proposal' | 'undo'> = {
+      proposal: readableMessage('ProposeRevisionResponse', proposal),
+      ...(undo && { undo: readableMessage<readable.ProposeUndoResponse>('ProposeUndoResponse', undo) }),
     };
-    const pages = pagesOf(async (pageToken) => {
-      const page = await this.#withCandidate<readable.PlanChangeResponse>(source, given, () =>
-        this.#call(changes.planChange, { ...request, pageToken }, this.#calls.longTimeoutMs),
-      );
-      return { page, nextPageToken: page.plan?.nextPageToken ?? '' };
-    });
-    for await (const { page } of pages) yield { ...page, ...candidate };
+    for await (const page of this.#api.plan(source, request))
+      yield { ...readableMessage<readable.PlanChangeResponse>('PlanChangeResponse', page), ...candidate };
   }
 
-  /** Every attempt has the same ID and the same base, so none can apply twice or overwrite a newer publication. */
-  async apply(source: Source, given: ApplyOptions): Promise<readable.Change> {
-    const options = await this.#prepare(given);
-    const { proposal, undo } = await this.#propose(source, given);
+  async apply(given: Source, options: ApplyOptions): Promise<readable.Change> {
+    const source = wireSource(given, options);
+    const described = { title: textOf('title', options.title), author: textOf('author', options.author) };
+    const reviewed = wireReviewed(options.reviewed);
+    const prepared = await this.#prepare(options);
+    const { proposal, undo } = await this.#api.propose(source);
     const request = {
       id: randomUUID(),
       revision: proposal.id,
-      base: given.base ?? proposal.base,
-      commit: given.commit ?? undo?.commit ?? '',
+      base: options.base ?? proposal.base,
+      commit: options.commit ?? undo?.commit ?? '',
       isUndo: undo !== undefined,
-      options: withUndo(options, undo),
+      options: withUndo(prepared, undo),
+      ...described,
+      reviewed,
     };
-    const send = async () =>
-      changeOf(await this.#call(changes.applyChange, request, this.#calls.longTimeoutMs));
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.#withCandidate(source, given, send);
-      } catch (error) {
-        if (attempt === 1 && !isOutage(error)) throw error;
-        const canRetry = isOutage(error) && attempt < maxAttempts && !this.#calls.closed.aborted;
-        if (!canRetry) return await this.#findApplied(request.id, error);
-        await pause(retryDelayMs, this.#calls.closed);
-      }
+    const wait = { maxOutageMs: this.#calls.shortTimeoutMs, leave: this.#calls.closed };
+    try {
+      return readableChange(await this.#api.apply(source, request, wait));
+    } catch (error) {
+      if (!(error instanceof UncertainChangeError)) throw error;
+      const { cause } = error;
+      if (!(cause instanceof SlipwayError)) throw cause;
+      const advice = `change ${request.id} may have been applied; look it up before you apply again`;
+      throw new SlipwayError(cause.code, `${cause.message}; ${advice}`, { reason: cause.reason, cause });
     }
   }
 
   async wait(id: string, given: AbortSignal | undefined): Promise<readable.Change> {
-    const signal = AbortSignal.any([this.#calls.closed, ...(given ? [given] : [])]);
-    // The ID of a revision would otherwise move on to a later change.
-    let fullId = id;
-    let isReachable = true;
-    while (!signal.aborted) {
-      try {
-        const change = await this.get(fullId);
-        if (!change.active) return change;
-        fullId = change.id;
-        isReachable = true;
-      } catch (error) {
-        if (!isOutage(error)) throw error;
-        if (isReachable && !signal.aborted) this.#calls.warn(`${error.message}; trying again`);
-        isReachable = false;
-      }
-      await pause(pollIntervalMs, signal);
+    const leave = AbortSignal.any([this.#calls.closed, ...(given ? [given] : [])]);
+    const onOutage = (error: unknown) => this.#calls.warn(`${messageOf(error)}; trying again`);
+    const wait = { maxOutageMs: Number.POSITIVE_INFINITY, leave, onOutage };
+    try {
+      leave.throwIfAborted();
+      const change = await this.#api.until(id, ({ active }) => !active, wait);
+      if (!change.active) return readableChange(change);
+    } catch (error) {
+      if (!leave.aborted) throw error;
     }
-    throw new SlipwayError('CANCELLED', `stopped waiting for change ${fullId}, which continues`);
-  }
-
-  /** A retry can fail although an earlier attempt, whose reply was lost, has succeeded. */
-  async #findApplied(id: string, failure: unknown): Promise<readable.Change> {
-    return await this.get(id).catch((error: unknown) => {
-      const isAbsent = error instanceof SlipwayError && error.code === 'NOT_FOUND';
-      if (!(failure instanceof SlipwayError) || (isAbsent && !isOutage(failure))) throw failure;
-      const { code, reason, message } = failure;
-      const advice = `change ${id} may have been applied; look it up before you apply again`;
-      throw new SlipwayError(code, `${message}; ${advice}`, { reason, cause: failure });
-    });
-  }
-
-  /** A candidate is in the memory of one member, so it is lost by a restart or a failover. */
-  async #withCandidate<T>(source: Source, given: ApplyOptions, use: () => Promise<T>): Promise<T> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await use();
-      } catch (error) {
-        const isUnknown = error instanceof SlipwayError && error.reason === 'CANDIDATE_UNKNOWN';
-        if (!isUnknown || attempt === maxAttempts) throw error;
-        await this.#propose(source, given);
-      }
-    }
-  }
-
-  async #propose(source: Source, { profilesFile = 'profiles.yaml' }: ApplyOptions): Promise<Candidate> {
-    const { longTimeoutMs } = this.#calls;
-    if ('files' in source) {
-      const files = { profilesFile, files: wireFiles(source.files) };
-      return { proposal: await this.#call(revisions.proposeRevision, { files }, longTimeoutMs) };
-    }
-    const request = { change: source.undo };
-    const undo: readable.ProposeUndoResponse = await this.#call(changes.proposeUndo, request, longTimeoutMs);
-    if (undo.proposal === undefined) throw new SlipwayError('INTERNAL', 'the reply has no proposal');
-    return { proposal: undo.proposal, undo };
+    throw new SlipwayError('CANCELLED', `stopped waiting for change ${id}, which continues`);
   }
 
   /** Converts the options, and waits until their filter would select all of its nodes. */
@@ -184,49 +131,51 @@ export class Changes {
     };
   }
 
-  async #call<Readable, Req>(
-    method: Method<Req, object>,
-    request: NoInfer<Req>,
-    timeoutMs?: number,
-  ): Promise<Readable> {
-    return await this.#calls.call<Readable, Req>(method, request, timeoutMs).catch((error: unknown) => {
+  readonly #call: WireCall = async (method, request) => {
+    const { shortTimeoutMs, longTimeoutMs } = this.#calls;
+    const timeoutMs = lookups.includes(method.path) ? shortTimeoutMs : longTimeoutMs;
+    return await this.#calls.call(method, request, timeoutMs).catch((error: unknown) => {
       if (!(error instanceof SlipwayError) || error.code !== 'UNIMPLEMENTED') throw error;
       const message = 'the provisioner is too old to carry out changes; upgrade it, or use "slipway apply"';
       throw new SlipwayError('UNIMPLEMENTED', message, { cause: error });
     });
-  }
+  };
 }
 
-function withUndo(options: ChangeOptions, undo: Candidate['undo']): ChangeOptions {
+function withUndo(options: ChangeOptions, undo: ProposeUndoResponse | undefined): ChangeOptions {
   const named = { ...options, undo: undo?.change?.id ?? '' };
   if (undo?.defaults === undefined) return named;
-  const { defaults } = undo;
   const hasBatch = options.batchSize !== 0 || options.batchPercent !== 0;
-  const { batchSize, batchPercent } = hasBatch ? options : defaults;
-  const wait = defaults.wait === undefined ? undefined : toDuration(defaults.wait);
-  return { ...named, batchSize, batchPercent, wait: options.wait ?? wait };
+  const { batchSize, batchPercent } = hasBatch ? options : undo.defaults;
+  return { ...named, batchSize, batchPercent, wait: options.wait ?? undo.defaults.wait };
 }
 
-function wireFiles(files: ProfileFiles): { path: string; content: Buffer }[] {
-  if (typeof files !== 'object' || files === null)
+function wireSource(source: Source, { profilesFile = 'profiles.yaml' }: ApplyOptions): ChangeSource {
+  if (!('files' in source)) return source;
+  if (typeof source.files !== 'object' || source.files === null)
     throw new SettingsError('files must be an object with the content of each path');
-  return Object.entries(files).map(([path, content]) => {
+  const files = Object.entries(source.files).map(([path, content]) => {
     if (typeof content !== 'string' && !(content instanceof Uint8Array))
       throw new SettingsError(`the content of ${path} must be a string or a Uint8Array`);
     return { path, content: Buffer.from(content) };
   });
+  return { files: { profilesFile, files } };
 }
 
-function changeOf({ change }: readable.GetChangeResponse): readable.Change {
-  if (change === undefined) throw new SlipwayError('INTERNAL', 'the reply has no change');
-  return change;
+function wireReviewed(reviewed: ApplyOptions['reviewed']): ReviewedNodes | undefined {
+  if (reviewed === undefined) return undefined;
+  if (!Array.isArray(reviewed?.identities) || !(reviewed.plannedAt instanceof Date))
+    throw new SettingsError(
+      'reviewed must have a list of identities, and the Date plannedAt of the first page',
+    );
+  return { identities: [...reviewed.identities], plannedAt: reviewed.plannedAt };
 }
 
-function isOutage(error: unknown): error is SlipwayError {
-  return error instanceof SlipwayError && outageCodes.includes(error.code);
+function textOf(name: string, value: unknown): string | undefined {
+  if (value === undefined || typeof value === 'string') return value;
+  throw new SettingsError(`${name} must be a string`);
 }
 
-/** Keeps the process alive, unlike the timers of Clock. Ends early if the signal is aborted. */
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return setTimeout(ms, undefined, { signal }).catch(() => {});
+function readableChange(change: Change): readable.Change {
+  return readableMessage('Change', change);
 }

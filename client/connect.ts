@@ -72,8 +72,10 @@ const undoOptions = [
   'allowBreaking',
   'allowDeferred',
   'base',
+  'title',
+  'author',
 ] as const;
-const applyOptions = [...undoOptions, 'undoOnFailure', 'commit', 'profilesFile'] as const;
+const applyOptions = [...undoOptions, 'undoOnFailure', 'commit', 'profilesFile', 'reviewed'] as const;
 
 const optionNames = {
   connect: [
@@ -167,7 +169,15 @@ export function connect(options: ConnectOptions = {}): Client {
   };
   const longTimeoutMs = options.timeoutMs ?? defaultTimeoutMs.change;
   const assessed = () => whenAssessed(assessment.poll, assessment);
-  const changes = new Changes({ call, nodeFilter, assessed, warn, longTimeoutMs, closed: closed.signal });
+  const changes = new Changes({
+    call: wireCall,
+    nodeFilter,
+    assessed,
+    warn,
+    shortTimeoutMs: quick,
+    longTimeoutMs,
+    closed: closed.signal,
+  });
 
   return {
     async *events(given = {}) {
