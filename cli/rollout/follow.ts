@@ -35,6 +35,8 @@ export interface FollowOptions {
   readonly args?: readonly string[];
   /** Selects the same site in the command that undoes a failed update. */
   readonly connection: ConnectionOptions;
+  /** Replaces the rollout's ID in advice, such as with the ID of its change. */
+  readonly adviceId?: string;
   /** Further properties of the JSON document. */
   readonly extra?: object;
 }
@@ -101,7 +103,7 @@ export function detachedDocument(rollout: Rollout): RolloutDocument {
 
 /** Returns the line with the command that follows a rollout. */
 export function followAdvice(id: string): string {
-  return `To follow the rollout, run: slipway rollout show ${id} --follow\n`;
+  return `To follow it, run: slipway rollout show ${id} --follow\n`;
 }
 
 /** Prints the progress and the summary, and returns the report. @throws CommandError */
@@ -125,7 +127,7 @@ export async function showProgress(
   terminal: Terminal,
 ): Promise<RolloutReport> {
   const { id } = first;
-  const { stop = () => call(rollouts.stopRollout, { id }) } = options;
+  const { adviceId = id, stop = () => call(rollouts.stopRollout, { id }) } = options;
   const { write, view } = textOutput(terminal, options.json === true);
   const report = new RolloutReport(write, view, first);
   let offset = 0;
@@ -133,7 +135,7 @@ export async function showProgress(
   let progressAt = answeredAt;
   for (;;) {
     if (options.interrupt?.aborted && !report.isInterrupted) {
-      await stop().catch((error: unknown) => leaveRunning(id, error));
+      await stop().catch((error: unknown) => leaveRunning(adviceId, error));
       report.isInterrupted = true;
     }
     const page: GetRolloutResponse | undefined = await call(rollouts.getRollout, { id, offset }).catch(
@@ -143,7 +145,7 @@ export async function showProgress(
           error instanceof CommandError && error.exitCode === exitCodes.unreachable && !options.once;
         return mayRetry && performance.now() - answeredAt < fromDuration(first.wait)
           ? undefined
-          : leaveRunning(id, error);
+          : leaveRunning(adviceId, error);
       },
     );
     if (page?.rollout !== undefined) {
@@ -174,6 +176,7 @@ export async function showSummary(
 ): Promise<RolloutDocument> {
   const { rollout, results, isInterrupted } = report;
   const { id } = rollout;
+  const { adviceId = id } = options;
   const untouched: string[] = [];
   while (untouched.length < (options.json ? rollout.untouched : Math.min(rollout.untouched, 1))) {
     const { identities } = await call(rollouts.listUntouchedNodes, { id, offset: untouched.length });
@@ -190,7 +193,7 @@ export async function showSummary(
       ? []
       : [
           ...(options.args && isInOrder ? [commandFrom(options.args, next)] : []),
-          ...(rollout.canResume === false ? [] : [`slipway rollout resume ${id}`]),
+          ...(rollout.canResume === false ? [] : [`slipway rollout resume ${options.json ? id : adviceId}`]),
         ];
   const {
     undoRevision,
@@ -199,7 +202,7 @@ export async function showSummary(
     servesFailedProfile = false,
   } = isUndone ? Rollout.create() : rollout;
   const undo = undoCommand({ undoRevision, undoChange }, options.connection);
-  report.end(stopped, { commands, undo, undoDeclined, servesFailedProfile });
+  report.end(stopped, { id: adviceId, commands, undo, undoDeclined, servesFailedProfile });
   return {
     operation: operationOf(rollout),
     dryRun: false,

@@ -24,6 +24,7 @@ const reasonsByCode: ReadonlyMap<string, Reason> = new Map([
   ['PROFILE_LOST', 'profileLost'],
   ['SECRET_MISSING', 'secretMissing'],
   ['FROZEN', 'frozen'],
+  ['HELPER', 'helper'],
 ]);
 
 /** `unchanged` includes the `modified` nodes, as their result in a plan does. */
@@ -64,7 +65,7 @@ export function leftOutText(leftOut: LeftOutCounts): string {
 
 /** Returns the line that ends an update without nodes. */
 export function noUpdateText(leftOut = LeftOutCounts.create()): string {
-  const { modified, profileLost, refused, secretMissing, frozen } = leftOut;
+  const { modified, profileLost, refused, secretMissing, frozen, helper = 0 } = leftOut;
   if (modified > 0) return 'No node would change without --force.\n';
-  return `No ${profileLost + refused + secretMissing + frozen > 0 ? 'other ' : ''}node needs an update.\n`;
+  return `No ${profileLost + refused + secretMissing + frozen + helper > 0 ? 'other ' : ''}node needs an update.\n`;
 }

@@ -29,13 +29,20 @@ const clearLine = '\r\u001b[K';
 
 type NodeResult = Omit<RolloutNode, 'result'> & { readonly result: string };
 
-interface Advice {
-  /** Each continues with the untouched nodes. */
-  readonly commands: readonly string[];
+interface UndoAdvice {
   /** The command that goes back to a revision that has worked. */
   readonly undo: string | undefined;
   /** Why the provisioner has not undone the change itself. */
   readonly undoDeclined: string | undefined;
+  /** A node on which that revision has failed. */
+  readonly undoFailedOn?: string | undefined;
+}
+
+interface Advice extends UndoAdvice {
+  /** Names the rollout in a command. */
+  readonly id: string;
+  /** Each continues with the untouched nodes. */
+  readonly commands: readonly string[];
   readonly servesFailedProfile: boolean;
 }
 
@@ -52,6 +59,7 @@ export class RolloutReport {
   readonly #pastBatches: number;
   #batch = { number: 0, total: 0 };
   #failures = 0;
+  #unchanged = 0;
   #shownWait = '';
 
   constructor(write: (text: string) => void, view: View, rollout: Rollout) {
@@ -78,35 +86,43 @@ export class RolloutReport {
     const { waitingFor = '' } = this.rollout;
     if (waitingFor === '' || waitingFor === this.#shownWait) return;
     this.#shownWait = waitingFor;
-    this.#draw([waitLine(waitingFor)]);
+    this.show([waitLine(waitingFor)]);
   }
 
   #batchStarted({ first, last, ...batch }: RolloutBatch): void {
     this.#batch = batch;
     // Nodes that have yet to check in are passed over, so the last one can sort before the first.
     const range = first === last ? first : `${first} ${first < last ? `to ${last}` : 'and others'}`;
-    if (this.#view.columns !== undefined) this.#draw([]);
-    else if (batch.number > this.#pastBatches) this.#write(`${this.#progress()}: ${printable(range)}\n`);
+    // Until a node is updated, each node has a batch of its own.
+    const isIdle = this.#unchanged > 0 && this.#unchanged === this.#results.size;
+    if (this.#view.columns !== undefined) this.show([]);
+    else if (batch.number > this.#pastBatches && !isIdle)
+      this.#write(`${this.#progress()}: ${printable(range)}\n`);
   }
 
-  /** Prints a line for each node that did not succeed. */
+  /** Prints a line for each node that did not succeed, but only counts the unchanged ones among several. */
   #nodeFinished(node: RolloutNode): void {
     const { identity, reason, message, output } = node;
     const result = enumName(RolloutResult, node.result);
     const wasAbsent = this.#results.has(identity);
     this.#results.set(identity, { identity, result, reason, message, output });
     if (result === 'FAILED') this.#failures += 1;
+    if (result === 'SKIPPED' && reason === 'UNCHANGED' && this.rollout.nodes > 1) {
+      this.#unchanged += 1;
+      this.show([]);
+      return;
+    }
     const word = colourise(
       { text: resultOf(node), style: result === 'FAILED' ? 'bad' : 'quiet' },
       this.#view,
     );
     const detail = printable([reason, message].filter((text) => text !== '' && text !== 'ABSENT').join(': '));
     const lines = printableLines(output ?? '').map((line) => `  ${line}`);
-    if (result !== 'SUCCEEDED') this.#draw([`${printable(identity)} ${word}: ${detail}`, ...lines]);
-    else this.#draw(wasAbsent ? [`${printable(identity)} has returned, and was updated`] : []);
+    if (result !== 'SUCCEEDED') this.show([`${printable(identity)} ${word}: ${detail}`, ...lines]);
+    else this.show(wasAbsent ? [`${printable(identity)} has returned, and was updated`] : []);
   }
 
-  end(stopped: string, { commands, undo, undoDeclined, servesFailedProfile }: Advice): void {
+  end(stopped: string, { id, commands, undo, undoDeclined, servesFailedProfile }: Advice): void {
     const { nodes, failed, unfinished, undoFailedOn } = this.rollout;
     const advice = servesFailedProfile
       ? 'If only the failed nodes are at fault, continue with the untouched nodes:'
@@ -115,12 +131,13 @@ export class RolloutReport {
     const lines = [
       ...(stopped === '' ? [] : [`Stopped: ${printable(stopped)}`]),
       `${count(nodes, 'node')}: ${totalsOf(this.rollout)}`,
+      ...(this.#unchanged > 0
+        ? [`Skipped ${count(this.#unchanged, 'node')} that had nothing to change.`]
+        : []),
       ...(servesFailedProfile ? wrapped(`${failedProfile.title} ${failedProfile.text}`) : []),
-      ...this.#notes(),
+      ...this.#notes(id),
       ...(failed + unfinished > 0 ? ['To see the state of a node, run: slipway why ID'] : []),
-      ...(undoDeclined ? wrapped(`The change was not undone: ${printable(undoDeclined)}`) : []),
-      ...(undo ? ['To undo the change, run:', `  ${undo}`] : []),
-      ...(undo && undoFailedOn ? wrapped(undoCaution(undoFailedOn)) : []),
+      ...undoLines({ undo, undoDeclined, undoFailedOn }, this.#view),
       ...commands.flatMap((command, index) => [
         index === 0 ? advice : 'Or resume this rollout:',
         `  ${command}`,
@@ -129,8 +146,8 @@ export class RolloutReport {
     this.#write(`${this.#view.columns === undefined ? '' : `${this.#bar()}\n`}${lines.join('\n')}\n`);
   }
 
-  #notes(): string[] {
-    const { id, operation, absent, catchUpUntil, endedAt, waitingFor } = this.rollout;
+  #notes(id: string): string[] {
+    const { operation, absent, catchUpUntil, endedAt, waitingFor } = this.rollout;
     if (endedAt === undefined) return waitingFor === undefined ? [] : [waitLine(waitingFor)];
     if (operation !== RolloutOperation.UPDATE || !absent) return [];
     if (catchUpUntil === undefined)
@@ -141,7 +158,8 @@ export class RolloutReport {
     ];
   }
 
-  #draw(lines: readonly string[]): void {
+  /** Prints lines above the progress bar. */
+  show(lines: readonly string[]): void {
     const text = lines.map((line) => `${line}\n`).join('');
     if (this.#view.columns !== undefined) this.#write(`${clearLine}${text}${this.#bar()}`);
     else if (text !== '') this.#write(text);
@@ -161,6 +179,15 @@ export class RolloutReport {
     const { number, total } = this.#batch;
     return `${bar} ${finished}/${nodes}${failures}${total > 0 ? `, batch ${number} of ${total}` : ''}`;
   }
+}
+
+/** Returns the lines that say why a failed change was not undone, and how to undo it. */
+export function undoLines({ undo, undoDeclined, undoFailedOn }: UndoAdvice, { columns }: View): string[] {
+  return [
+    ...(undoDeclined ? wrap(`The change was not undone: ${printable(undoDeclined)}`, columns) : []),
+    ...(undo ? ['To undo the change, run:', `  ${undo}`] : []),
+    ...(undo && undoFailedOn ? wrap(undoCaution(undoFailedOn), columns) : []),
+  ];
 }
 
 function waitLine(waitingFor: string): string {

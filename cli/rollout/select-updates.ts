@@ -10,7 +10,7 @@ import { failedElsewhere, fetchPlan, type Plan, planApiOf } from '../connection/
 import { filterOf } from '../options/node-filter.js';
 import { withNodeProgress } from '../presentation/text/progress.js';
 import type { Terminal } from '../terminal.js';
-import { countLeftOut, leftOutReasons, leftOutText } from './left-out.js';
+import { countLeftOut, leftOutText } from './left-out.js';
 import { asOutdated, type MatchedNode } from './matched-node.js';
 import { warnAboutServices } from './service-findings.js';
 import { warnAboutFailuresElsewhere, warnAboutNodes } from './update-warnings.js';
@@ -32,11 +32,9 @@ export interface UpdateOptions {
   readonly isOneUpdate: boolean;
   /** False if the filter matches the whole fleet. */
   readonly isPartial: boolean;
-  readonly force: boolean;
-  readonly allowRemoval: boolean | undefined;
+  /** `secret` limits the selection to the nodes that use it. */
+  readonly flags: { readonly force?: true; readonly allowRemoval?: true; readonly secret?: string };
   readonly reuseAssessments?: boolean;
-  /** Limits the selection to the nodes that use this secret. */
-  readonly secret?: string | undefined;
 }
 
 /** Plans cover only confirmed nodes, so the plan for this filter has only the state of the profiles and settings. */
@@ -52,7 +50,8 @@ export async function selectUpdates(
   options: UpdateOptions,
   terminal: Terminal,
 ): Promise<UpdateSelection> {
-  const { filter, isOneUpdate, isPartial, force, allowRemoval, reuseAssessments, secret } = options;
+  const { filter, isOneUpdate, isPartial, reuseAssessments } = options;
+  const { force = false, allowRemoval, secret } = options.flags;
   const api = planApiOf(provisioner);
   const wholePlan = await withNodeProgress(terminal, 'Planning', (report) =>
     fetchPlan(api, filter, { allowRemoval, force, reuseAssessments }, report),
@@ -70,18 +69,10 @@ export async function selectUpdates(
   }
   const plans = new Map(plan.nodes.map((node) => [node.identity, node]));
   const matching = options.matching.filter(({ identity }) => secret === undefined || plans.has(identity));
-  const unselected: NodePlan[] = [];
-  let unconfirmed = 0;
-  const selected: MatchedNode[] = [];
-  for (const record of matching) {
-    const node = plans.get(record.identity);
-    if (isOneUpdate || node?.selected)
-      selected.push(node?.result === PlanResult.CHANGED ? asOutdated(record) : record);
-    else if (record.state !== NodeState.CONFIRMED) unconfirmed += 1;
-    // A node without a plan has stopped matching the filter since it was listed.
-    else if (node !== undefined) unselected.push(node);
-  }
-  const leftOut = { ...countLeftOut(unselected), unconfirmed };
+  const { selected: records, leftOut } = splitForUpdate(matching, plans, isOneUpdate);
+  const selected = records.map((record) =>
+    plans.get(record.identity)?.result === PlanResult.CHANGED ? asOutdated(record) : record,
+  );
   terminal.err(leftOutText(leftOut));
   warnAboutNodes(selected, matching, plans, terminal);
   const scopePlans = matching.flatMap(({ identity }) => plans.get(identity) ?? []);
@@ -100,6 +91,30 @@ export async function selectUpdates(
   };
 }
 
+/**
+ * Decides which nodes an update selects, for the command and the dashboard.
+ *
+ * @param isOneUpdate true if the operator has named one node. It is selected whatever its plan says, so that its update
+ *   reports its own result.
+ */
+export function splitForUpdate<Node extends Pick<MatchedNode, 'identity' | 'state'>>(
+  nodes: readonly Node[],
+  plans: ReadonlyMap<string, NodePlan>,
+  isOneUpdate: boolean,
+): { selected: Node[]; leftOut: LeftOutCounts } {
+  const selected: Node[] = [];
+  const unselected: NodePlan[] = [];
+  let unconfirmed = 0;
+  for (const node of nodes) {
+    const plan = plans.get(node.identity);
+    if (isOneUpdate || plan?.selected) selected.push(node);
+    else if (node.state !== NodeState.CONFIRMED) unconfirmed += 1;
+    // A node without a plan has stopped matching the filter since it was listed.
+    else if (plan !== undefined) unselected.push(plan);
+  }
+  return { selected, leftOut: { ...countLeftOut(unselected), unconfirmed } };
+}
+
 /** @throws CommandError if no node uses the secret */
 function narrowToSecret(plan: Plan, secret: string): Plan {
   const nodes = plan.nodes.filter(({ secrets }) => secrets.includes(secret));
@@ -108,9 +123,4 @@ function narrowToSecret(plan: Plan, secret: string): Plan {
     `no configured node that matches uses the secret ${secret}; "slipway secret list" shows the names`,
     { exitCode: exitCodes.notFound },
   );
-}
-
-/** Returns, for example, `2 nodes that would not change` for each reason. */
-export function describeLeftOut(unselected: readonly NodePlan[]): string[] {
-  return leftOutReasons(countLeftOut(unselected));
 }

@@ -22,20 +22,26 @@ export function warnAboutServices(plans: readonly NodePlan[], force: boolean, te
 }
 
 /**
- * A node that is left out gets no result, so a retry or an undo would otherwise succeed without having repaired anything.
+ * Returns the nodes with a finding about a service that the command does not update.
  *
  * @param plans those of the nodes in the command's scope
- * @param updated the names of the nodes that the command updates
- * @throws CommandError if such a node has a finding about a service
+ */
+export function failingLeftOut(plans: readonly NodePlan[], updated: readonly string[]): string[] {
+  const updatedNames = new Set(updated);
+  return withFinding(plans).filter((name) => !updatedNames.has(name));
+}
+
+/**
+ * A node that is left out gets no result, so a retry or an undo would otherwise succeed without having repaired anything.
+ *
+ * @param names the result of {@link failingLeftOut}
+ * @throws CommandError if there is such a node
  */
 export function checkLeftOutNodes(
-  plans: readonly NodePlan[],
-  updated: readonly string[],
+  names: readonly string[],
   { dryRun, detach }: RolloutFlags,
   terminal: Terminal,
 ): void {
-  const updatedNames = new Set(updated);
-  const names = withFinding(plans).filter((name) => !updatedNames.has(name));
   if (names.length === 0) return;
   const problem = `no update is sent to ${printable(examples(names, names.length))}, where a service still needs attention`;
   const advice = `To see the next step, run: slipway why ${printable(names[0] ?? '')}`;

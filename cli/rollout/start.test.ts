@@ -207,6 +207,25 @@ it.each([[[]], [['--force']]])(
   },
 );
 
+it('only counts the nodes of a rolling update that turn out to be unchanged', async () => {
+  const entries = ['n0', 'n1', 'n2'].flatMap((identity, index) => [
+    { batch: { number: index + 1, total: 3, first: identity, last: identity } },
+    { node: { identity, result: RolloutResult.SKIPPED, reason: 'UNCHANGED' } },
+  ]);
+  const rollout = { id: 'r1', operation: RolloutOperation.UPDATE, nodes: 3 };
+  const ended = { ...rollout, state: RolloutState.FINISHED, endedAt: new Date(), skipped: 3, entries: 6 };
+  const rollouts = {
+    startRollout: answering(() => StartRolloutResponse.create({ rollout })).handler,
+    getRollout: answering(() => GetRolloutResponse.create({ rollout: ended, entries })).handler,
+  };
+  const { run } = await setUp([UNKNOWN, UNKNOWN, UNKNOWN], '', { rollouts });
+  const { out } = await run('update', '--all', '--yes');
+  expect(out).toMatch(
+    /batch 1 of 3: n0\n3 nodes: 0 updated, 3 skipped\nSkipped 3 nodes that had nothing to change.\n$/,
+  );
+  expect(JSON.parse((await run('update', '--all', '--yes', '--json')).out).results).toHaveLength(3);
+});
+
 it('quotes the command that continues, and replaces its starting point', () => {
   expect(commandFrom(['restart', '--from', 'a', '--match', 'web *', '--from=b', '-y'], 'c')).toBe(
     "slipway restart --match 'web *' -y --from c",

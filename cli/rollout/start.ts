@@ -54,7 +54,7 @@ import {
 import { noUpdateText } from './left-out.js';
 import { type MatchedNode, matchedNode, recordOf } from './matched-node.js';
 import { selectUpdates, type UpdateSelection } from './select-updates.js';
-import { checkLeftOutNodes } from './service-findings.js';
+import { checkLeftOutNodes, failingLeftOut } from './service-findings.js';
 import { warnAboutFilteredChanges } from './update-warnings.js';
 
 export type Provisioner = Connection<ProvisionerServiceService>;
@@ -209,7 +209,6 @@ async function selectAndRoll(
   terminal: Terminal,
 ): Promise<void> {
   const { name, identity, flags } = invocation;
-  const { force = false, allowRemoval, secret } = flags;
   const filter = filterOf(flags, identity === undefined ? [] : [identity]);
   const matching = await findNodes(provisioner, filter, flags, terminal);
   if (matching.length === 0) {
@@ -224,17 +223,13 @@ async function selectAndRoll(
   const isPartial = identity !== undefined || isNarrowed(flags);
   const selection =
     name === 'update'
-      ? await selectUpdates(
-          provisioner,
-          { filter, matching, isOneUpdate, isPartial, force, allowRemoval, secret },
-          terminal,
-        )
+      ? await selectUpdates(provisioner, { filter, matching, isOneUpdate, isPartial, flags }, terminal)
       : { selected: matching, revision: '', fingerprints: [], plans: [] };
   if (name === 'update' && selection.selected.length > 0)
     await warnAboutFilteredChanges(provisioner, terminal);
   await roll(invocation, selection, provisioner, terminal);
   const updated = selection.selected.map((node) => node.identity);
-  checkLeftOutNodes(selection.plans, updated, flags, terminal);
+  checkLeftOutNodes(failingLeftOut(selection.plans, updated), flags, terminal);
 }
 
 function isUpdateById({ name, identity, flags }: Omit<Invocation, 'args'>): boolean {

@@ -199,7 +199,7 @@ test('one of two concurrent applies wins, and none while the members differ', {
   const history = await admin.history();
   expect(history).toHaveLength(1);
   expect(results.find(({ code }) => code === 0)?.out).toContain(
-    `Published revision ${history[0]?.slice(0, 8)}.`,
+    `Change ${JSON.parse(await admin.run('profiles', 'history', '--json')).revisions[0].change.slice(0, 8)} started.`,
   );
   expect(await Promise.all(names.map(revisionAt))).toEqual([history[0], history[0]]);
 
@@ -255,7 +255,7 @@ test("reviews a node with its owner's secrets, and asks again if one appears aft
     },
   });
   expect(declined).toMatchObject({ code: 1, err: expect.stringContaining('db is missing on member b') });
-  expect(declined.err).toContain('cancelled; the revision is current, but no node was updated');
+  expect(declined.err).toContain('cancelled; the change is applied, but no node was updated');
   expect([answers, readFileSync(machine.path('node/conf'), 'utf8')]).toEqual([[], 'first value']);
   expect(await admin.apply(...at('b'))).toMatchObject({ code: 0, published: false });
   expect(readFileSync(machine.path('node/conf'), 'utf8')).toBe('second value');

@@ -85,8 +85,8 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   expect(await admin.cli(['apply', admin.checkout], { answer: 'n' })).toMatchObject({ code: 1 });
   expect(await admin.history()).toEqual([]);
 
-  const { revision: first, text } = await admin.apply();
-  expect(text).toContain(`receive the revision at once.\nPublished revision ${first.slice(0, 8)}.`);
+  const { revision: first, change: firstChange, text } = await admin.apply('--verbose');
+  expect(text).toContain(`receive the change at once.\nPublished revision ${first.slice(0, 8)}.`);
   expect(await site.run('profiles', 'history', '--verbose')).toContain(`revision ${first.slice(0, 8)}`);
   for (const { identity } of machines) await site.confirmed(identity);
   await becomeWell(site);
@@ -153,7 +153,10 @@ test('an admin publishes, limits a rollout, is warned of broken nodes, and undoe
   admin.write({ 'templates/motd': 'still bad' });
   const failedFix = await admin.apply();
   expect(failedFix).toMatchObject({ code: 1, published: true, undoRevision: third });
-  expect(await admin.apply('--revision', first.slice(0, 8))).toMatchObject({ code: 0, revision: first });
+  expect(await admin.apply('--revision', firstChange.slice(0, 8))).toMatchObject({
+    code: 0,
+    revision: first,
+  });
   expect(motds(machines)).toEqual(['first', 'first']);
   await becomeWell(site);
   expect(
@@ -193,20 +196,21 @@ test('--undo withdraws every change since the content worked, and --undo-on-fail
   const { site, admin, first, machines } = await startWellSite();
   expect(await admin.apply('--undo', first)).toMatchObject({ code: 1 });
   admin.write({ 'templates/motd': 'bad' });
-  const staged = await admin.apply('--match', 'none');
+  const staged = await admin.apply('--match', 'none', '--message', 'Stage');
   expect(staged).toMatchObject({ code: 3, published: true });
   expect((await admin.cli(['update', '--all', '--dry-run'])).err).toContain(
     `filters limited change ${staged.change.slice(0, 8)}`,
   );
   admin.write({ 'nodes.csv': rows('web', 'web', 'web') });
-  const failed = await admin.apply();
+  const failed = await admin.apply('--message', 'Add a row');
   expect(failed).toMatchObject({ code: 1, undoRevision: first });
   expect(failed.text).toMatch(/2 nodes would also receive what remains of an earlier change, in:\n.*motd\n/);
 
   const undo = await admin.apply('--undo', failed.undoChange.slice(0, 8));
   expect(undo).toMatchObject({ code: 0, revision: first, published: true });
-  for (const { change, revision } of [staged, failed])
-    expect(undo.text).toContain(`  ${change.slice(0, 8)}  revision ${revision.slice(0, 8)}, by eve\n`);
+  expect(undo.text).toContain(
+    `  ${failed.change.slice(0, 8)} Add a row, by eve\n  ${staged.change.slice(0, 8)} Stage, by eve\n`,
+  );
   expect(motds(machines)).toEqual(['first', 'first']);
   await becomeWell(site);
   expect(await admin.cli(['apply', '--yes', '--undo', undo.change])).toMatchObject({
@@ -222,7 +226,7 @@ test('--undo withdraws every change since the content worked, and --undo-on-fail
     continueCommand: '',
     undo: { change: undone.undoneBy, revision: first },
   });
-  expect(undone.text).toContain(`goes back to revision ${first.slice(0, 8)},`);
+  expect(undone.text).toContain(`The undo withdraws 1 change:\n  ${undone.change.slice(0, 8)} Edit `);
   expect(undone.text).not.toMatch(/slipway apply|still receive|rollout resume/);
   expect((await admin.history()).slice(0, 2)).toEqual([first, undone.revision]);
   expect(motds(machines)).toEqual(['first', 'first']);
@@ -277,10 +281,12 @@ test('a frozen node keeps its files, and stops no rollout', { tags: 'extended', 
   admin.write({ 'profiles.yaml': profiles, 'templates/motd': 'bad' });
   const unfreeze = await admin.apply();
   expect(unfreeze).toMatchObject({ code: 1, results: [{ identity: 'n1.test', result: 'FAILED' }] });
+  expect(unfreeze.text).toMatch(/n1\.test\n---.*\n-first\n/s);
   expect(unfreeze.text).toContain('1 node would no longer be frozen:\n    n1.test\n');
   expect(await admin.apply('--undo', unfreeze.undoChange)).toMatchObject({
     code: 0,
     revision: later.revision,
+    text: expect.stringContaining('The undo freezes 1 node: n1.test.'),
   });
   expect(motds(machines)).toEqual(['first', 'third']);
 });
@@ -335,12 +341,12 @@ test('an undo stops the rollout of the bad revision, and a stale review publishe
   admin.write({ 'nodes.csv': rows('web', 'web', 'web', 'web') });
   expect(await admin.apply('--dry-run')).toMatchObject({ code: 0, outdatedRollouts: [] });
 
-  const undo = admin.apply('--revision', first);
+  const undo = admin.apply('--revision', first, '--verbose');
   await eventually('the stop', async () => (await site.client.rollout(rollout)).rollout?.state === 'STOPPED');
   rmSync(slow.path('hold'));
   expect(await undo).toMatchObject({
     code: 0,
-    text: expect.stringContaining(`Rollout ${rollout} will stop`),
+    text: expect.stringContaining(`(rollout ${rollout}) will stop`),
   });
   expect(motds(machines)).toEqual(['first', 'first', 'first']);
   await becomeWell(site);

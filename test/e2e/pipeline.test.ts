@@ -109,7 +109,9 @@ test('merges reach the nodes in the order of their commits', { timeout: 400_000 
   const siteCommit = async () => (await json('profiles', 'history')).revisions[0].commit;
   const tooOld = ended(1, /is older than the site's commit.*nothing was published/s);
 
-  expect(await apply(merge({}))).toEqual(ended(0, 'Published revision'));
+  expect(await apply(merge({}))).toEqual(
+    ended(0, /Change: Change the files \(commit \w+, by test\).*Change \w+ started/s),
+  );
   const userData = await ok('user-data', '--managed', '--uses', '2');
   boot('a', userData, 'web-1.example.net');
   const second = boot('b', userData, 'web-2.example.net');
@@ -127,7 +129,9 @@ test('merges reach the nodes in the order of their commits', { timeout: 400_000 
   const reverted = merge({ motd: 'mistake\n' });
   const revert = merge({ motd: 'three\n' });
   expect(await apply(revert)).toEqual(ended(0, 'is already current'));
-  expect(await apply(merge({ motd: 'broken\n' }))).toEqual(ended(1, 'is current again'));
+  expect(await apply(merge({ motd: 'broken\n' }))).toEqual(
+    ended(1, /undoes change.*withdraws 1 change:\n {2}\w+ Change the files/s),
+  );
   expect(await siteCommit()).toBe(revert.head);
   expect(await apply(reverted)).toEqual(tooOld);
 

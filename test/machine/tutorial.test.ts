@@ -202,7 +202,7 @@ test('a broken profile is rolled back, slipway why names the service, and the pr
   expect(await site.run('slipway why web-1.slipway.test')).toMatch(/services\.nginx\.activate.*retrun/s);
   expect(await page()).toMatch(/is web-1/);
   const undo = new RegExp(block('slipway apply --undo').trim().replace('ID', '\\w+')).exec(output)?.[0];
-  expect(await site.run(`${undo} --yes`)).toContain('Published revision');
+  expect(await site.run(`${undo} --yes`)).toMatch(/The undo withdraws 1 change.*Change \w+ started/s);
   await site.waitFor('slipway why web-1.slipway.test | grep -q "is well"');
   await editProfiles('s/retrun/return/');
 });

@@ -1,17 +1,17 @@
 // Shows a change's review, and applies it if the admin agrees.
 
 import { shortChange } from '../../../shared/model/change-id.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { count } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
 import { confirm, describeQuestion, type Question } from '../../confirm.js';
 import { labelSite } from '../../connection/site-label.js';
+import { wrap } from '../../presentation/text/wrap.js';
 import { textOutput } from '../../rollout/follow.js';
 import { leftOutText, noUpdateText } from '../../rollout/left-out.js';
 import { paceOf, unstartedDocument } from '../../rollout/start.js';
 import { commitRefusal, recordCommit } from './commit-order.js';
 import { followChange, type Outcome } from './follow-change.js';
-import { Proposal } from './proposal.js';
+import { proposeCandidate, proposeUndo } from './proposal.js';
 import { prepareReview, type Review, warnAboutReview } from './review.js';
 import { reviewText } from './review-text.js';
 import type { Context, Flags } from './runner.js';
@@ -27,13 +27,14 @@ export async function askAndApply(
   const { write, view } = textOutput(terminal, (flags.json ?? flags.detach) === true);
   if (!proposal.publishes && !review.plan.updatesEnabled)
     throw new CommandError('updates need node_keys, which is off; use slipway reprovision');
-  write(reviewText(review, flags.full === true, view));
+  write(reviewText(review, flags, view));
   await warnAboutReview(review, context);
   const document = { ...unstartedDocument('update', flags, selected), leftOut, published: false };
   const refusal = commitRefusal(proposal, commits, flags) ?? breakageRefusal(review, flags);
   if (refusal !== undefined) return { document, error: refusal };
-  // Without a flag, the command changes nothing unless it asks.
-  if ((flags.yes ?? flags.allowOlder) && !flags.dryRun) await recordCommit(proposal, commits, context);
+  // Without a terminal, the command changes nothing unless a flag allows that.
+  const mayRecord = flags.yes ?? flags.allowOlder ?? terminal.ask !== undefined;
+  if (mayRecord && !flags.dryRun) await recordCommit(proposal, commits, context);
   if (!proposal.publishes && selected.length + booting.length === 0) {
     terminal.err(leftOutText(leftOut));
     write(noUpdateText(leftOut));
@@ -41,7 +42,8 @@ export async function askAndApply(
   }
   const question = questionOf(review, context);
   if (flags.dryRun) {
-    write(`Dry run: the command would ${describeQuestion(question)}.\n`);
+    const text = `Dry run: the command would ${describeQuestion(question)}.`;
+    write(`${wrap(text, view.columns).join('\n')}\n`);
     return { document };
   }
   if (flags.yes) return await followChange(review, options, context);
@@ -60,7 +62,7 @@ export async function askAndApply(
 export async function askAboutSkipped(first: Review, outcome: Outcome, context: Context): Promise<Outcome> {
   const { call } = context.provisioner;
   const { undo, candidate } = first.proposal;
-  const proposal = await (undo ? Proposal.openUndo(call, undo.change.id) : Proposal.open(call, candidate));
+  const proposal = await (undo ? proposeUndo(call, undo.change.id) : proposeCandidate(call, candidate));
   if (proposal.publishes) return outcome;
   const options = { ...first.options, skipped: [...first.selected, ...first.booting], undoOnFailure: false };
   const review = await prepareReview(proposal, options, first.status, context);
@@ -72,7 +74,7 @@ export async function askAboutSkipped(first: Review, outcome: Outcome, context: 
   );
   const { results = [], published, id } = outcome.document;
   const left = id === undefined ? 'no node was updated' : 'these nodes were not updated';
-  const { document, error } = await askAndApply(review, context, `the revision is current, but ${left}`);
+  const { document, error } = await askAndApply(review, context, `the change is applied, but ${left}`);
   const allResults = document.results && [...results, ...document.results];
   return { document: { ...document, ...(allResults && { results: allResults }), published }, error };
 }
@@ -86,9 +88,7 @@ function questionOf(
   const site = labelSite(status.site, provisioner);
   if (!proposal.publishes) return { action: update, site, details: paceOf(flags, nodes) };
   const publish =
-    proposal.undo === undefined
-      ? `publish revision ${shortRevision(proposal.response.id)}`
-      : `undo change ${shortChange(proposal.undo.change.id)}`;
+    proposal.undo === undefined ? 'apply the change' : `undo change ${shortChange(proposal.undo.change.id)}`;
   return { action: publish, site, details: nodes > 0 ? ` and ${update}${paceOf(flags, nodes)}` : '' };
 }
 
@@ -102,5 +102,5 @@ function breakageRefusal({ proposal, broken }: Review, flags: Flags): CommandErr
     others.length === 0
       ? `freezes ${nodes}; if you intend that, pass --allow-deferred`
       : `breaks ${nodes}; correct it, or pass --allow-breaking`;
-  return new CommandError(`nothing was published, because the revision ${problem}`);
+  return new CommandError(`nothing was published, because the change ${problem}`);
 }

@@ -16,6 +16,7 @@ import { ListProfileInputsResponse } from '../../../shared/gen/slipway/provision
 import { PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import {
+  ChangeResult,
   ListRevisionsResponse,
   PlanCandidateResponse,
   ProposeRevisionResponse,
@@ -55,6 +56,17 @@ const failed = {
   undoChange: change.id,
 };
 
+const failedMachine = {
+  rollout: '',
+  result: ChangeResult.FAILED,
+  stopReason: 'FIRST_CONFIGURATION_FAILED',
+  undoRevision: proposal.currentId,
+  machines: {
+    failed: 1,
+    failures: [{ identity: 'new-1', reason: 'ACTIVATION_FAILED', message: 'exit 1\nbad\u001b' }],
+  },
+};
+
 const fail = (code: status, reason = ''): never => {
   throw new RpcError(code, 'the cause', { reason });
 };
@@ -74,6 +86,8 @@ const defaults: Handlers = {
     },
   }),
   ListProfileInputs: () => ListProfileInputsResponse.create({ appliedFilters: ['identities'] }),
+  ListNodeRecords: () =>
+    ListNodeRecordsResponse.create({ records: [{ identity: 'web-2' }], appliedFilters: ['identities'] }),
   PlanChange: () => page({ plan: { nodes: [web] } }),
   ApplyChange: () => ApplyChangeResponse.create({ change }),
   GetChange: changeWith({}),
@@ -149,20 +163,20 @@ describe('the review', () => {
       undefined,
     ]);
     expect(out).toBe(`Site lab at 127.0.0.1:1
-Revision bbbbbbbb replaces aaaaaaaa:
+Change: Edit the profiles
   changed  profiles.yaml
 
-Compared with what the nodes have:
-2 nodes would change (profile web):
+1 node would change (profile web): web-1
   changed  /etc/motd
   Runs the hooks of: nginx.
-    web-1, web-2
 
-1 node frozen (profile held):
+1 node frozen (profile held): db-1
   Reason: until the audit
-    db-1
 
-Planned 10 nodes: 2 would change, 1 frozen, 7 unchanged.
+Left out now, but changed by a later update:
+1 node would change (profile web): web-2
+  changed  /etc/motd
+  Runs the hooks of: nginx.
 
 1 node would also receive what remains of an earlier change, in:
   /etc/motd
@@ -178,14 +192,15 @@ Planned 10 nodes: 2 would change, 1 frozen, 7 unchanged.
 1 machine would be updated after the first configuration:
     web-3
 
+Planned 10 nodes: 2 would change, 1 frozen, 7 unchanged.
 The update runs the hooks of: nginx (1 node).
-New, waiting and reprovisioned machines receive the revision at once, whatever
-the filters are.
+New, waiting and reprovisioned machines receive the change at once, whatever the
+filters are.
 The filters leave out 1 node (web-2). To complete the change, apply again
 without that limit.
-If the new content fails and stops the rollout, the site goes back to revision
-aaaaaaaa, provided that this is safe.
-Dry run: the command would publish revision bbbbbbbb at site lab (127.0.0.1:1) and update 2 nodes.
+If the new content fails, the site undoes the change, provided that is safe.
+Dry run: the command would apply the change at site lab (127.0.0.1:1) and update
+2 nodes.
 `);
     expect(JSON.parse((await apply([...flags, '--json'])).out)).toMatchObject({
       dryRun: true,
@@ -204,13 +219,13 @@ Dry run: the command would publish revision bbbbbbbb at site lab (127.0.0.1:1) a
     const { code, out } = await apply(['--undo-on-failure']);
     expect([code, calls.ApplyChange]).toEqual([0, undefined]);
     expect(out).toMatch(
-      /bbbbbbbb is already current\..*publishes nothing new.*No node needs an update\.\n$/s,
+      /profiles is already current\..*publishes nothing new.*No node needs an update\.\n$/s,
     );
   });
 
   it('names what an undo withdraws and does not cover, and needs no --allow-breaking', async () => {
     const withdrawn = [
-      { id: 'badc0de0-1', revision: proposal.currentId, commit: 'abc123', startedBy: 'eve' },
+      { id: 'badc0de0-1', revision: proposal.currentId, commit: 'abc123', startedBy: 'eve', title: 'Tune' },
     ];
     const { run, calls } = setUp({
       ProposeUndo: () =>
@@ -220,8 +235,8 @@ Dry run: the command would publish revision bbbbbbbb at site lab (127.0.0.1:1) a
     });
     const { code, out } = await run(['apply', '--undo', 'badc', '--yes']);
     expect(code).toBe(0);
-    expect(out).toContain('withdraws 1 change:\n  badc0de0  revision aaaaaaaa, commit abc123, by eve\n');
-    expect(out).toContain('does not cover 1 configured node (PROFILE_LOST):\n    new-1\n');
+    expect(out).toContain('withdraws 1 change:\n  badc0de0 Tune, commit abc123, by eve\n');
+    expect(out).toContain('do not cover 1 configured node (PROFILE_LOST):\n    new-1\n');
     expect(calls.ApplyChange).toMatchObject([{ commit: 'def456', options: { undo: 'badc0de0-1' } }]);
   });
 
@@ -249,7 +264,7 @@ Dry run: the command would publish revision bbbbbbbb at site lab (127.0.0.1:1) a
     const { code, out } = await apply(['--dry-run']);
     expect(code).toBe(1);
     expect(out).toContain('1 node would no longer be frozen:\n    web-1\n');
-    expect(out).toContain('The revision freezes 1 configured node:\n    db-1\n');
+    expect(out).toContain('The change freezes 1 configured node:\n    db-1\n');
   });
 
   it('asks again if a missing secret has appeared, and prints one document', async () => {
@@ -374,10 +389,233 @@ describe('a change', () => {
   });
 });
 
+describe('the diff', () => {
+  const revisionWith = (text: string) => profiles.replace('content: a', text);
+  const stored: Readonly<Record<string, string>> = {
+    [proposal.currentId]: 'profiles: [{ name: held, match: { identity: "*" }, defer: frozen }]',
+    old: revisionWith('content: old'),
+    older: revisionWith('content: older'),
+  };
+  const motd = { ...web, changed: ['motd'], effects: { rulesKnown: true, services: ['app'] } };
+
+  /** @param revisions the revision that each node has */
+  function withNodes(
+    revisions: Readonly<Record<string, string>>,
+    plan: object = motd,
+    outOfScope: string[] = [],
+  ) {
+    const named = ({ filter }: Request) => (filter as { identities: string[] }).identities;
+    const appliedFilters = ['identities'];
+    return setUp({
+      PlanChange: () =>
+        page({
+          plan: { nodes: Object.keys(revisions).map((identity) => ({ ...plan, identity })) },
+          outOfScope,
+        }),
+      GetRevisionFiles: ({ id }) => {
+        const content = Buffer.from(stored[String(id)] ?? fail(status.NOT_FOUND));
+        return { files: { profilesFile: 'profiles.yaml', files: [{ path: 'profiles.yaml', content }] } };
+      },
+      ListNodeRecords: (request) =>
+        ListNodeRecordsResponse.create({
+          appliedFilters,
+          records: named(request).map((identity) => ({
+            identity,
+            revision: `${revisions[identity]}-5ec2e7`,
+          })),
+        }),
+      ListProfileInputs: (request) =>
+        ListProfileInputsResponse.create({
+          appliedFilters,
+          nodes: named(request).map((identity) => ({ identity, factsJson: '{}', extensionsJson: '{}' })),
+        }),
+    });
+  }
+
+  it("starts from the node's own revision, and is followed by what runs, without a revision or a rollout", async () => {
+    const { out, err } = await withNodes({ 'web-1': 'old' }).apply(['--yes', '-m', 'Greet']);
+    expect(err + out).toBe(`Site lab at 127.0.0.1:1
+Change: Greet
+
+1 node would change (profile web): web-1
+--- motd
++++ motd
+@@ -1,1 +1,1 @@
+-old
+\\ No newline at end of file
++a
+\\ No newline at end of file
+  Runs the hooks of: app.
+
+New, waiting and reprovisioned machines receive the change at once.
+Change c0ffee00 started. It continues without this terminal; Ctrl-C stops it.
+1 node: 1 updated
+`);
+  });
+
+  it('has the revision and the rollout with --verbose', async () => {
+    const { out } = await withNodes({ 'web-1': 'old' }).apply(['--yes', '--verbose']);
+    expect(out).toMatch(
+      /Revision bbbbbbbb replaces aaaaaaaa\..*Published revision bbbbbbbb\..*Started rollout r1\./s,
+    );
+  });
+
+  it('differs for nodes on different revisions, but not in the JSON document', async () => {
+    const { out, err } = await withNodes({ 'web-1': 'old', 'web-2': 'older' }).apply(['--dry-run', '--json']);
+    expect(err).toMatch(/web-1, web-2\nOn web-1:\n.*-old\n.*On web-2:\n.*-older\n/s);
+    expect(JSON.parse(out).diff.groups).toMatchObject([
+      { nodes: ['web-1', 'web-2'], old: { result: 'DEFERRED' } },
+    ]);
+  });
+
+  it("calls no file new if the node's revision is no longer stored", async () => {
+    const { out } = await withNodes({ 'web-1': 'evicted' }).apply(['--dry-run']);
+    expect(out).toMatch(/--- \(not known\)\n\+\+\+ motd\n.*\n {2}changed {2}motd\n/s);
+  });
+
+  it('is followed by every path that it does not show', async () => {
+    const effects = { rulesKnown: true, restored: ['/etc/issue'] };
+    const plan = { ...motd, added: ['(TLS certificate)'], changed: ['motd', 'password'], effects };
+    const { out } = await withNodes({ 'web-1': 'old' }, plan).apply(['--dry-run']);
+    expect(out).toContain(
+      'file\n  added     (TLS certificate)\n  changed   password\n  restored  /etc/issue\n',
+    );
+  });
+
+  it('is shown once, even if only the nodes outside the filters have it', async () => {
+    const revisions = { 'web-1': 'old', 'web-2': 'old' };
+    for (const outOfScope of [['web-2'], ['web-1', 'web-2']]) {
+      const { out } = await withNodes(revisions, motd, outOfScope).apply(['--dry-run', '--from', 'web-3']);
+      expect(out.match(/^-old$/gm)).toHaveLength(1);
+    }
+  });
+});
+
+describe('the request', () => {
+  const plannedAt = new Date(5_000);
+
+  it("has the selected and the booting nodes of all pages, and the first page's time", async () => {
+    const pages = [
+      page({ plan: { nextPageToken: '1', nodes: [web] }, plannedAt }),
+      page({
+        plan: { nodes: [{ ...web, identity: 'web-2' }] },
+        outOfScope: ['web-2'],
+        booting: ['web-3'],
+        plannedAt: new Date(),
+      }),
+    ];
+    const { apply, calls } = setUp({ PlanChange: ({ pageToken }) => pages[Number(pageToken)] });
+    await apply(['--yes']);
+    expect(calls.ApplyChange?.[0]?.reviewed).toEqual({ identities: ['web-1', 'web-3'], plannedAt });
+  });
+
+  it.each([
+    ['an older provisioner', { booting: ['web-3'] }],
+    ['too many nodes', { plannedAt, booting: Array<string>(100_001).fill('n') }],
+    ['too many bytes', { plannedAt, booting: Array<string>(70_000).fill('n'.repeat(250)) }],
+  ])('has no reviewed nodes for %s', async (_, fields) => {
+    const { apply, calls } = setUp({ PlanChange: () => page(fields) });
+    expect((await apply(['--yes'])).code).toBe(0);
+    expect(calls.ApplyChange?.map(({ reviewed }) => reviewed)).toEqual([undefined]);
+  });
+
+  it.each([
+    ['counts', { plannedAt, plan: { nodes: [web] }, leftOut: { helper: 1 } }, []],
+    [
+      'would select',
+      {
+        plan: {
+          nodes: [web, { identity: 'db-1', result: UNKNOWN, reason: 'HELPER_NOT_CALLED', selected: true }],
+        },
+      },
+      ['db-1'],
+    ],
+  ])("leaves out a helper's node that the provisioner %s", async (_, fields, skipped) => {
+    const { apply, calls } = setUp({ PlanChange: () => page(fields) });
+    const { out } = await apply(['--yes']);
+    expect(out).toContain('leaves out 1 node that the helper configures. Use "slipway update"');
+    expect(out).not.toContain('db-1');
+    expect(calls.ApplyChange).toMatchObject([{ options: { skipped } }]);
+  });
+
+  it.each([[' '], ['two\nlines'], ['x'.repeat(201)]])('is not sent with the message %j', async (message) => {
+    const { apply, calls } = setUp();
+    expect([(await apply(['--yes', '--message', message])).code, calls]).toEqual([2, {}]);
+  });
+});
+
+describe('the result', () => {
+  const { FAILED, INCOMPLETE, SUCCEEDED } = ChangeResult;
+
+  it.each([
+    [{ result: SUCCEEDED, machines: { configured: 1, skipped: 1 } }, [], 0],
+    [{ result: INCOMPLETE, machines: { unfinished: 1 } }, [], 1],
+    [{ result: INCOMPLETE, machines: { unfinished: 1 }, rollout: '' }, [], 1],
+    [{ result: INCOMPLETE, machines: { unfinished: 1 } }, ['--allow-absent'], 0],
+    [{ result: FAILED, machines: { failed: 1 } }, ['--allow-absent'], 1],
+    [{ result: FAILED }, ['--allow-absent'], 1],
+    [{ result: FAILED, rollout: '' }, ['--detach'], 1],
+    [{ result: INCOMPLETE, leftOut: { unreviewed: 1 } }, ['--allow-absent'], 1],
+    [{ result: INCOMPLETE, leftOut: { unreviewed: 1 }, rollout: '' }, [], 1],
+    [{ active: true, leftOut: { unreviewed: 1 } }, ['--detach'], 1],
+    [{ active: true, machines: { awaited: 1 }, rollout: '' }, ['--detach'], 0],
+  ])('%j with the flags %j gives the exit code %d', async (fields, flags, code) => {
+    expect((await setUp({ GetChange: changeWith(fields) }).apply(['--yes', ...flags])).code).toBe(code);
+  });
+
+  it('advises to apply again if the review did not show a node', async () => {
+    const { apply } = setUp({ GetChange: changeWith({ leftOut: { unreviewed: 2 } }) });
+    expect((await apply(['--yes'])).err).toMatch(/did not show 2 nodes.*; apply again\n$/);
+  });
+
+  it.each(['', 'r1'])(
+    'waits for the machines of a change with the rollout %j, and shows their failures',
+    async (rollout) => {
+      const waiting = { rollout, active: true, machines: { awaited: 1 } };
+      const ended = { ...failedMachine, ...(rollout && { rollout, stopReason: '' }) };
+      const { apply } = setUp({ GetChange: (_, nth) => changeWith(nth < 3 ? waiting : ended)() });
+      const { code, out, err } = await apply(['--yes', '--json']);
+      expect(err).toContain(`Waiting for the first configuration of 1 machine.
+new-1 failed: ACTIVATION_FAILED: exit 1
+  bad\\u{1b}
+1 waiting machine: 0 configured, 1 failed
+`);
+      expect(err).toContain('  slipway apply --undo c0ffee00 ');
+      expect([code, JSON.parse(out)]).toMatchObject([
+        1,
+        { machines: failedMachine.machines, undoChange: change.id },
+      ]);
+    },
+  );
+
+  it('names a failing node that it leaves out in the document', async () => {
+    const failing = { identity: 'db-1', leftOutReason: 'UNCHANGED', findings: [{ code: 'ROLLBACK_FAILED' }] };
+    const { apply } = setUp({
+      PlanChange: () => page({ plan: { nodes: [failing, web] }, withFindings: ['db-1'] }),
+    });
+    const { code, out } = await apply(['--yes', '--json']);
+    expect([code, JSON.parse(out).leftOutFailing]).toEqual([1, ['db-1']]);
+  });
+});
+
 describe('--undo-on-failure', () => {
   const flags = ['--yes', '--undo-on-failure'];
-  const undo = { id: 'dddddddd-1', revision: proposal.currentId, rollout: 'r2' };
+  const freezes = { unfrozen: { first: ['db-1'], count: 1 }, frozen: { first: ['db-2', 'db-3'], count: 22 } };
+  const undo = { id: 'dddddddd-1', revision: proposal.currentId, rollout: 'r2', ...freezes };
+  const changes = [
+    { ...change, title: 'Freeze db-1', startedBy: 'ci', undoneBy: undo.id },
+    {
+      id: 'badc0de0-1',
+      title: 'Tune\u001b[2J',
+      author: 'Ann',
+      startedBy: 'ci',
+      published: true,
+      undoneBy: undo.id,
+    },
+    { id: 'good0000-1', title: 'Stays', published: true },
+  ];
   const undone: Handlers = {
+    ListChanges: () => ListChangesResponse.create({ changes }),
     GetChange: ({ id }, nth) =>
       changeWith(
         id === undo.id ? undo : { undoOnFailure: true, active: nth < 3, undoneBy: nth < 3 ? '' : undo.id },
@@ -396,6 +634,35 @@ describe('--undo-on-failure', () => {
       continueCommand: '',
       undo: { id: 'r2' },
     });
+  });
+
+  it('names all that the undo takes back and brings back', async () => {
+    const { out, err } = await setUp(undone).apply([...flags, '--json']);
+    expect(err).toContain(`The undo withdraws 2 changes:
+  c0ffee00 Freeze db-1, by ci
+  badc0de0 Tune\\u{1b}[2J, by Ann (applied by ci)
+The undo ends the freeze of 1 node: db-1.
+The undo freezes 22 nodes: db-2, db-3 and 20 more.
+`);
+    expect(JSON.parse(out).undo).toMatchObject({ withdrawn: [change.id, 'badc0de0-1'], ...freezes });
+  });
+
+  it('follows the undo of a change that has failed without a rollout', async () => {
+    const ended = { ...failedMachine, undoOnFailure: true, undoneBy: undo.id, undoRevision: '' };
+    const { apply } = setUp({
+      ...undone,
+      GetChange: ({ id }) => changeWith(id === undo.id ? undo : ended)(),
+    });
+    const { code, out } = await apply([...flags, '--json']);
+    expect([code, JSON.parse(out)]).toMatchObject([1, { undoneBy: undo.id, undo: { id: 'r2' } }]);
+  });
+
+  it('is dropped from the command that continues, which publishes nothing', async () => {
+    const { apply } = setUp({ GetRollout: () => rolloutWith(failed) });
+    const { out } = await apply(flags);
+    expect(out).toMatch(
+      /slipway apply \S+ --yes --insecure .* --from web-2\n.*\n {2}slipway rollout resume c0ffee00\n/,
+    );
   });
 
   it('leaves the undo running after Ctrl-C', async () => {

@@ -1,6 +1,6 @@
 // The `slipway apply` command: reviews a change of the profiles, asks the provisioner to apply it, and follows it.
 
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { expandHome } from '../../../shared/files/home.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
@@ -9,29 +9,39 @@ import { addConnectionOptions } from '../../connection/options.js';
 import { findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
 import { hasFilter } from '../../options/node-filter.js';
 import { jsonDocument } from '../../presentation/json/print.js';
-import { checkLeftOutNodes } from '../../rollout/service-findings.js';
+import { checkLeftOutNodes, failingLeftOut } from '../../rollout/service-findings.js';
 import { addRolloutOptions, addUpdateOptions, waitMsOf } from '../../rollout/start.js';
 import { readCheckedCheckout } from '../../site/git/checked-checkout.js';
+import { describeCommit } from '../../site/git/commit.js';
+import { Git } from '../../site/git/run.js';
 import { defaultProfilesFile } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
 import { askAboutSkipped, askAndApply } from './approval.js';
+import { isDirty } from './commit-order.js';
 import { OlderRunner, olderProvisioner } from './compat/older-runner.js';
-import { type Candidate, Proposal, readStored } from './proposal.js';
+import { type Candidate, type Proposal, proposeCandidate, proposeUndo, readStored } from './proposal.js';
 import { plansWithFindings, prepareReview, type Review } from './review.js';
 import { type Context, type Flags, optionsOf, withUndoDefaults } from './runner.js';
 import { StoredRunner } from './stored-runner.js';
 
+const maxTitleLength = 200;
+
 const notes = `
 PATH is a profiles file or its directory (default: profiles.yaml, or that of the site in this directory). The command
-shows the text diff and the plan, and asks. The provisioner then publishes the revision, and updates the nodes that
-would change. Filters limit only that update, and --dry-run stops before the question. It needs the admin role, and a
+shows how the nodes would change, and asks. The provisioner then publishes the profiles, and updates those
+nodes. Filters limit only that update, and --dry-run stops before the question. It needs the admin role, and a
 provisioner with "publish: true".`;
 
 export function defineApply(command: Command, terminal: Terminal, args: readonly string[]): void {
   command
     .option(
+      '-m, --message <TEXT>',
+      `the change's title, of up to ${maxTitleLength} characters (default: the commit's subject)`,
+      parseMessage,
+    )
+    .option(
       '--revision <ID>',
-      'go back to a revision from "slipway profiles history", instead of sending PATH',
+      'go back to the profiles of a change, commit or revision from "slipway profiles history", instead of sending PATH',
     )
     .addOption(
       new Option(
@@ -47,6 +57,7 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
     .option('--allow-deferred', 'publish even if a profile defers configured nodes, which freezes them')
     .option('--allow-older', "publish with --yes even if the checkout does not contain the site's commit")
     .option('--full', 'list every file, group, node and path')
+    .option('-v, --verbose', 'also show the revision and the rollout, with their IDs')
     .addHelpText('after', notes);
   addConnectionOptions(addRolloutOptions(addUpdateOptions(command)), 'provisioner', revisionTimeout).action(
     async (path: string | undefined, flags: Flags) => {
@@ -66,11 +77,20 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
   );
 }
 
+function parseMessage(text: string): string {
+  const title = text.trim();
+  if (title === '' || /[\r\n]/.test(title) || [...title].length > maxTitleLength)
+    throw new InvalidArgumentError(`Expected one line of 1 to ${maxTitleLength} characters.`);
+  return title;
+}
+
 async function readLocal(path: string | undefined, terminal: Terminal): Promise<Candidate> {
   const { env } = terminal;
   const checkout = await readCheckedCheckout(expandHome(path ?? (await defaultProfilesFile()), env), env);
   for (const warning of checkout.warnings) terminal.err(`warning: ${printable(warning)}\n`);
-  return checkout;
+  // The subject of a dirty checkout's commit does not describe the edit.
+  if (checkout.commit === '' || isDirty(checkout.commit)) return checkout;
+  return { ...checkout, ...describeCommit(new Git(checkout.directory, env), checkout.commit) };
 }
 
 async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>): Promise<void> {
@@ -92,15 +112,16 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
   const matchesNone = review.matching === 0 && hasFilter(flags);
   if (matchesNone) terminal.err('warning: no node matches the filters, so none will be updated\n');
 
+  const leftOutFailing = failingLeftOut(plansWithFindings(review), review.selected);
   let outcome = await askAndApply(review, context);
   try {
     if (outcome.error === undefined && outcome.skipped)
       outcome = await askAboutSkipped(review, outcome, context);
   } finally {
-    if (flags.json) terminal.out(jsonDocument({ ...outcome.document, ...summaryOf(review) }));
+    if (flags.json) terminal.out(jsonDocument({ ...outcome.document, ...summaryOf(review), leftOutFailing }));
   }
   if (outcome.error !== undefined) throw outcome.error;
-  checkLeftOutNodes(plansWithFindings(review), review.selected, flags, terminal);
+  checkLeftOutNodes(leftOutFailing, flags, terminal);
   if (matchesNone) throw new SilentExitError(exitCodes.notFound);
 }
 
@@ -117,10 +138,10 @@ async function propose(
   { flags, provisioner }: Omit<Context, 'runner'>,
 ): Promise<Proposal> {
   const { call } = provisioner;
-  if (flags.undo !== undefined) return await Proposal.openUndo(call, flags.undo.trim());
-  if (local !== undefined) return await Proposal.open(call, local);
+  if (flags.undo !== undefined) return await proposeUndo(call, flags.undo.trim());
+  if (local !== undefined) return await proposeCandidate(call, local);
   const { id, commit } = await findRevision(provisioner, flags.revision);
-  return await Proposal.open(call, await readStored(call, id, commit));
+  return await proposeCandidate(call, await readStored(call, id, commit));
 }
 
 /** Returns the properties that the review adds to the JSON document. */

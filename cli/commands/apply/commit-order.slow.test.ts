@@ -64,7 +64,9 @@ function siteWith(
     return { code, order: JSON.parse(out).commitOrder, warnings, writes: writes.splice(0) };
   };
   const apply = ({ directory }: Repository, ...flags: string[]) => run([directory, '--yes', ...flags]);
-  return { run, apply };
+  const show = ({ directory }: Repository) =>
+    slipway(['apply', directory, '--dry-run', ...connection], { env: gitEnv });
+  return { run, apply, show };
 }
 
 function twoCommits() {
@@ -191,14 +193,40 @@ describe('an older commit', () => {
   });
 });
 
-it('records a newer commit with the current files only with --yes, and only if the site supports that', async () => {
+it('records a newer commit with the current files only with --yes or at a terminal, and only if the site supports that', async () => {
   const { repository, first, second } = twoCommits();
   const { run, apply } = siteWith([first], sameFiles);
   const unchanged = { code: 0, writes: [] };
   expect(await run([repository.directory])).toMatchObject(unchanged);
   expect(await apply(repository, '--dry-run')).toMatchObject(unchanged);
   expect((await apply(repository)).writes).toMatchObject([{ commit: second, commitOnly: true, base: 'v1' }]);
+  expect(await run([repository.directory, '--dry-run'], 'y')).toMatchObject(unchanged);
+  expect((await run([repository.directory], 'y')).writes).toMatchObject([
+    { commit: second, commitOnly: true },
+  ]);
   expect(await siteWith([second], sameFiles).apply(repository)).toMatchObject(unchanged);
   const older = siteWith([first], { ...sameFiles, requireNewerCommit: undefined });
   expect(await older.apply(repository)).toMatchObject(unchanged);
+});
+
+it("titles a change with --message, or else with the subject of a clean checkout's commit, as text", async () => {
+  const { repository, first } = twoCommits();
+  const subject = '<b>Greet</b> *all* \u001b[31m\u202e%s';
+  repository.git(
+    'commit',
+    '--allow-empty',
+    '--author',
+    'Ann\u001b[2J B <a@example.net>',
+    '-m',
+    `${subject}\n\nBody`,
+  );
+  const { apply, show } = siteWith([first]);
+  const author = 'Ann\u001b[2J B';
+  expect((await apply(repository)).writes).toMatchObject([{ title: subject, author }]);
+  expect((await show(repository)).out).toContain(
+    `Change: <b>Greet</b> *all* \\u{1b}[31m\\u{202e}%s (commit ${repository.head.slice(0, 12)}, by Ann\\u{1b}[2J B)\n`,
+  );
+  expect((await apply(repository, '--message', 'Mine')).writes).toMatchObject([{ title: 'Mine', author }]);
+  repository.write({ 'profiles.yaml': `${profiles}#` });
+  expect((await apply(repository)).writes).toMatchObject([{ title: undefined, author: undefined }]);
 });

@@ -67,7 +67,7 @@ export function commitWarning(
   switch (commits.order) {
     case 'SAME':
     case 'NEWER': {
-      const losesEdits = dirtySuffix.test(siteCommit) && !dirtySuffix.test(commit);
+      const losesEdits = isDirty(siteCommit) && !isDirty(commit);
       if (!losesEdits || !proposal.replaces) return undefined;
       return `the site's files differ from ${site}, and edits that were not committed since are lost; "slipway profiles export DIR" saves them`;
     }
@@ -143,6 +143,11 @@ function isAccepted(
   if (allowOlder) return true;
   if (candidate.mayBeStale) return false;
   return commits === undefined || ['SAME', 'NEWER'].includes(commits.order);
+}
+
+/** Returns true if the files differ from their commit. */
+export function isDirty(commit: string): boolean {
+  return dirtySuffix.test(commit);
 }
 
 function hashOf(commit: string): string {

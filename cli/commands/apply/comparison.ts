@@ -1,99 +1,84 @@
-// Compares a candidate with the current revision: their files, and the text that each gives the nodes.
+// Compares a candidate's files with those of the current revision, and its text with what each node has.
 
 import { pageSize } from '../../../client/pages.js';
-import { type Bundle, loadBundle } from '../../../services/provisioner/offline/profiles.js';
+import { type Bundle, loadBundle, type ProfileSet } from '../../../services/provisioner/offline/profiles.js';
 import { ConfigError } from '../../../shared/config-error.js';
-import { NodeFilter, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
+  FleetServiceService,
+  NodeFilter,
+  NodeState,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { CommandError } from '../../command-error.js';
+import { CommandError, exitCodes } from '../../command-error.js';
 import type { Connection } from '../../connection/connect.js';
 import { profileInputPages } from '../../connection/profile-inputs.js';
+import { recordPages } from '../../connection/records.js';
 import { fetchBundle } from '../../connection/revisions.js';
 import {
+  type ComparedInput,
   compareNodes,
-  type DiffInput,
   DiffLimitError,
   type DiffReport,
   defaultLimits,
-  reportText,
 } from '../../presentation/diff/report.js';
-import {
-  type ProgressTerminal,
-  type ReportNodes,
-  withNodeProgress,
-} from '../../presentation/text/progress.js';
-
-import type { Candidate } from './proposal.js';
-import type { ChangePlan } from './runner.js';
+import { type ReportNodes, withNodeProgress } from '../../presentation/text/progress.js';
+import { type Proposal, readStored } from './proposal.js';
+import type { ChangePlan, Context } from './runner.js';
 
 export interface FileChange {
   readonly path: string;
   readonly change: 'ADDED' | 'CHANGED' | 'REMOVED';
 }
 
+/** The diffs are undefined if there is no current revision, or if the comparison has failed. */
 export interface Comparison {
   readonly files: readonly FileChange[];
-  /** Undefined if there is no current revision to compare with. */
-  readonly diff: DiffReport | undefined;
+  /** Compares each node's own revision with the candidate. */
+  readonly nodeDiff?: DiffReport;
+  /** Compares the current revision with the candidate. Only --json needs it. */
+  readonly diff?: DiffReport;
 }
 
-const maxListedFiles = 20;
-const maxListedGroups = 10;
+/** The names of nodes, by the ID of the revision to compare. */
+type Baselines = ReadonlyMap<string, readonly string[]>;
+
 /** A line with the node's name gives each node a group of its own. */
 const diffLimits = { ...defaultLimits, groups: 1_000 };
 
-/**
- * A current revision that cannot be compared only causes a warning, because the candidate may be its repair.
- *
- * @param currentId empty if there is none
- */
-export async function compareWithCurrent(
-  connection: Connection<unknown>,
-  currentId: string,
-  candidate: Pick<Candidate, 'bundle' | 'set'>,
+/** A failed comparison only causes a warning, because the candidate may be the repair of the current revision. */
+export async function compareWithNodes(
+  { candidate, response: { currentId }, replaces, publishes }: Proposal,
   { plan, omitted }: ChangePlan,
-  terminal: ProgressTerminal,
+  { flags, provisioner, terminal }: Context,
 ): Promise<Comparison> {
-  let files = changedFiles([], candidate.bundle.files);
-  if (currentId === '') return { files, diff: undefined };
+  let files = replaces ? changedFiles([], candidate.bundle.files) : [];
+  if (currentId === '') return { files };
   try {
-    const current = await fetchBundle(connection, currentId);
+    const current = replaces ? await fetchBundle(provisioner, currentId) : candidate.bundle;
     files = changedFiles(current.files, candidate.bundle.files);
-    const { set } = await loadBundle(current);
-    const affected = plan.nodes.filter(wasEvaluated).map(({ identity }) => identity);
-    const diff = await withNodeProgress(terminal, 'Comparing the text', (report) =>
-      compareNodes(set, candidate.set, inputsOf(connection, affected, report), diffLimits),
-    );
+    const set = replaces ? (await loadBundle(current)).set : candidate.set;
+    const compare = (baselines: Baselines) =>
+      withNodeProgress(terminal, 'Comparing the text', (report) =>
+        compareNodes(set, candidate.set, inputsOf(provisioner, baselines, currentId, report), diffLimits),
+      );
+    const changing = namesOf(plan.nodes.filter(({ result }) => result !== PlanResult.UNCHANGED));
+    const baselines = await baselinesOf(provisioner, changing);
+    const nodeDiff = await compare(baselines);
+    if (!flags.json || !publishes) return { files, nodeDiff };
+
+    const affected = namesOf(plan.nodes.filter(wasEvaluated));
+    const isSame = baselines.get(currentId)?.length === affected.length;
+    const diff = isSame ? nodeDiff : await compare(new Map([[currentId, affected]]));
     const unaffected = omitted + plan.nodes.length - affected.length;
-    return { files, diff: { ...diff, unchanged: diff.unchanged + unaffected } };
+    return { files, nodeDiff, diff: { ...diff, unchanged: diff.unchanged + unaffected } };
   } catch (error) {
     if (!(error instanceof CommandError || error instanceof ConfigError)) throw error;
     const why = error instanceof DiffLimitError ? `it exceeds its limit of ${error.limit}` : error.message;
     terminal.err(`warning: there is no text diff: ${printable(why)}\n`);
-    return { files, diff: undefined };
+    return { files };
   }
-}
-
-export function fileLines(files: readonly FileChange[], isFull: boolean): string[] {
-  const shown = isFull ? files : files.slice(0, maxListedFiles);
-  const hidden = files.length - shown.length;
-  return [
-    ...shown.map(({ change, path }) => `  ${change.toLowerCase().padEnd(7)}  ${printable(path)}`),
-    ...(hidden > 0 ? [`  … and ${count(hidden, 'more file')} (--full lists all)`] : []),
-  ];
-}
-
-export function diffLines(diff: DiffReport | undefined, isFull: boolean): string[] {
-  if (diff === undefined || diff.groups.length === 0) return [];
-  const groups = isFull ? diff.groups : diff.groups.slice(0, maxListedGroups);
-  const hidden = diff.changed + diff.failed - groups.reduce((sum, { nodes }) => sum + nodes.length, 0);
-  const more = isFull ? '"slipway profiles diff" has no such limit' : '--full shows more';
-  return [
-    reportText({ ...diff, groups }).trimEnd(),
-    ...(hidden > 0 ? [`The diffs of ${count(hidden, 'node')} are not shown; ${more}.`] : []),
-  ];
 }
 
 function changedFiles(old: Bundle['files'], next: Bundle['files']): FileChange[] {
@@ -114,15 +99,56 @@ function wasEvaluated({ result, fingerprint }: NodePlan): boolean {
   return result !== PlanResult.UNCHANGED || fingerprint !== undefined;
 }
 
+/** Groups nodes by the revision that they have. That of a node from the helper is empty. */
+async function baselinesOf(connection: Connection<unknown>, names: readonly string[]): Promise<Baselines> {
+  const baselines = new Map<string, string[]>();
+  for (const filter of filtersOf(names))
+    for await (const page of recordPages({ ...connection, client: FleetServiceService }, filter))
+      for (const { identity, revision = '' } of page) {
+        const id = withoutSecrets(revision);
+        if (!baselines.has(id)) baselines.set(id, []);
+        baselines.get(id)?.push(identity);
+      }
+  return baselines;
+}
+
+/** Keeps only one further revision in memory at a time. */
 async function* inputsOf(
   connection: Connection<unknown>,
-  names: readonly string[],
+  baselines: Baselines,
+  currentId: string,
   report: ReportNodes,
-): AsyncGenerator<DiffInput> {
-  for (let first = 0; first < names.length; first += pageSize) {
-    const identities = names.slice(first, first + pageSize);
-    const filter = NodeFilter.create({ states: [NodeState.CONFIRMED], identities });
-    for await (const page of profileInputPages(connection, filter)) yield* page;
-    report(identities.length, names.length);
+): AsyncGenerator<ComparedInput> {
+  const total = [...baselines.values()].reduce((sum, names) => sum + names.length, 0);
+  for (const [id, names] of baselines) {
+    const oldSet = id === currentId || id === '' ? undefined : await storedSet(connection, id);
+    for (const filter of filtersOf(names)) {
+      for await (const page of profileInputPages(connection, filter))
+        yield* page.map((input) => ({ ...input, oldSet }));
+      report(filter.identities.length, total);
+    }
   }
+}
+
+/** Returns undefined if the revision is no longer stored, or no longer loads. The current one then stands in for it. */
+async function storedSet({ call }: Connection<unknown>, id: string): Promise<ProfileSet | undefined> {
+  try {
+    return (await readStored(call, id, '')).set;
+  } catch (error) {
+    const isGone = error instanceof CommandError && error.exitCode === exitCodes.notFound;
+    if (isGone || error instanceof ConfigError) return undefined;
+    throw error;
+  }
+}
+
+function* filtersOf(names: readonly string[]): Generator<NodeFilter> {
+  for (let first = 0; first < names.length; first += pageSize)
+    yield NodeFilter.create({
+      states: [NodeState.CONFIRMED],
+      identities: names.slice(first, first + pageSize),
+    });
+}
+
+function namesOf(nodes: readonly NodePlan[]): string[] {
+  return nodes.map(({ identity }) => identity);
 }

@@ -7,13 +7,17 @@ import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { examples } from '../../presentation/describe/attention.js';
+import { changeAuthor, changeTitle } from '../../presentation/describe/changes.js';
 import { shortCommit } from '../../presentation/describe/revisions.js';
-import { changeLines } from '../../presentation/plan/lines.js';
+import { PlanDiffs } from '../../presentation/plan/diffs.js';
+import { grouped, isListed } from '../../presentation/plan/groups.js';
+import { groupLines, totalsLine } from '../../presentation/plan/lines.js';
 import { colourise, type Style } from '../../presentation/text/style.js';
 import type { View } from '../../presentation/text/view.js';
 import { indented, wrap } from '../../presentation/text/wrap.js';
-import { diffLines, fileLines } from './comparison.js';
+import { isDirty } from './commit-order.js';
 import type { Review } from './review.js';
+import { type Flags, titleOf } from './runner.js';
 
 interface Layout {
   readonly isFull: boolean;
@@ -29,11 +33,12 @@ interface NodeList {
 
 export const revertAdvice = 'Revert the commit too, or the next apply brings the change back.';
 
-const limits = { nodes: 10, paths: 10 };
+const limits = { nodes: 10, paths: 10, files: 20 };
 
-export function reviewText(review: Review, isFull: boolean, view: View): string {
-  const layout = { isFull, view };
+export function reviewText(review: Review, flags: Flags, view: View): string {
+  const layout = { isFull: flags.full === true, view };
   const wrapped = (lines: readonly string[]) => lines.flatMap((line) => wrap(line, view.columns));
+  const { undo, publishes } = review.proposal;
   const lists = [
     ...earlierLists(review),
     ...admittedLists(review),
@@ -41,13 +46,21 @@ export function reviewText(review: Review, isFull: boolean, view: View): string 
     ...unfrozenLists(review),
     ...brokenLists(review),
   ];
+  const diffs = new PlanDiffs(review.nodeDiff, layout.isFull);
+  const nodes = nodeLines(review, diffs, layout);
+  // The name of a single file adds nothing to the diff that it causes.
+  const listsFiles = flags.verbose || flags.full || review.files.length > 1 || !diffs.hasShownAny;
   const sections = [
-    [...wrapped([siteLine(review), ...headlines(review)]), ...fileLines(review.files, isFull)],
-    withdrawnLines(review),
-    titled('Compared with the current revision:', diffLines(review.diff, isFull)),
-    titled('Compared with what the nodes have:', nodeLines(review, layout)),
+    [
+      ...wrapped([siteLine(review), ...titleLines(review, flags), ...revisionLines(review, flags)]),
+      ...(listsFiles ? fileLines(review, layout) : []),
+    ],
+    undo
+      ? withdrawnLines(undo.withdrawn, publishes ? 'withdraws' : 'has already withdrawn', flags, view)
+      : [],
+    nodes,
     ...lists.filter(({ names }) => names.length > 0).map((list) => listLines(list, layout)),
-    wrapped(consequences(review)),
+    wrapped([...summaryLines(review, flags), ...consequences(review, flags)]),
   ];
   return sections
     .filter((lines) => lines.length > 0)
@@ -55,8 +68,25 @@ export function reviewText(review: Review, isFull: boolean, view: View): string 
     .join('\n');
 }
 
-function titled(title: string, lines: readonly string[]): string[] {
-  return lines.length > 0 ? [title, ...lines] : [];
+/** Names the changes that an undo takes back. @param verb such as `withdraws` */
+export function withdrawnLines(
+  changes: readonly Change[],
+  verb: string,
+  { verbose }: Flags,
+  view: View,
+): string[] {
+  if (changes.length === 0) return ['The undo withdraws no change.'];
+  const lines = changes.flatMap((change) => {
+    const { id, revision, commit } = change;
+    const details = [
+      ...(verbose ? [`revision ${shortRevision(revision)}`] : []),
+      ...(commit ? [`commit ${shortCommit(commit)}`] : []),
+      `by ${changeAuthor(change)}`,
+    ];
+    const text = `${shortChange(id)} ${changeTitle(change)}, ${details.join(', ')}`;
+    return indented(printable(text), 2, view.columns);
+  });
+  return [`The undo ${verb} ${count(changes.length, 'change')}:`, ...lines];
 }
 
 function siteLine({ status, addresses, contextName }: Review): string {
@@ -64,43 +94,75 @@ function siteLine({ status, addresses, contextName }: Review): string {
   return printable(`Site ${status.site} at ${addresses.join(', ')}${context}`);
 }
 
-function headlines(review: Review): string[] {
+function titleLines(review: Review, flags: Flags): string[] {
+  const { proposal, selected, booting } = review;
+  if (!proposal.publishes && selected.length + booting.length === 0) return [];
+  const { commit, author } = proposal.candidate;
+  const title = titleOf(proposal, flags) ?? defaultTitle(review);
+  const origin = [...(commit ? [`commit ${shortCommit(commit)}`] : []), ...(author ? [`by ${author}`] : [])];
+  // The commit of an undo is the one to which it goes back.
+  const suffix = origin.length > 0 && proposal.undo === undefined ? ` (${origin.join(', ')})` : '';
+  return [printable(`Change: ${title}${suffix}`)];
+}
+
+function defaultTitle({ proposal: { undo, candidate, replaces } }: Review): string {
+  if (undo !== undefined) return `Undo "${changeTitle(undo.change)}"`;
+  if (!replaces) return 'Update nodes';
+  if (candidate.directory === undefined) return 'Go back to earlier profiles';
+  return isDirty(candidate.commit) ? 'Uncommitted edits' : 'Edit the profiles';
+}
+
+/** Without --verbose, it names no revision, and returns nothing for an ordinary change. */
+function revisionLines(review: Review, { verbose }: Flags): string[] {
   const { proposal, status } = review;
   const { id, currentId } = proposal.response;
-  const { commit, set } = proposal.candidate;
+  const name = verbose ? `Revision ${shortRevision(id)}` : 'This version of the profiles';
   if (!proposal.publishes) {
-    const mayHaveNewSecret = set.secrets.size > 0 && selectedPlans(review).length > 0;
-    const note = mayHaveNewSecret ? ['A changed secret needs no new revision, only an update.'] : [];
-    return [`Revision ${shortRevision(id)} is already current.`, ...note];
+    const mayHaveNewSecret = proposal.candidate.set.secrets.size > 0 && review.selected.length > 0;
+    const note = mayHaveNewSecret ? ['A changed secret needs only an update.'] : [];
+    return [`${name} is already current.`, ...note];
   }
-  const name = `Revision ${shortRevision(id)}${commit && ` (commit ${printable(shortCommit(commit))})`}`;
-  if (currentId === '') return [`${name} is the site's first:`];
-  if (currentId !== id) return [`${name} replaces ${printable(shortRevision(currentId))}:`];
+  if (currentId === '') return [`${name} is the site's first.`];
+  if (currentId !== id) return verbose ? [`${name} replaces ${printable(shortRevision(currentId))}.`] : [];
   const publication = status.profiles?.publication;
   return publication?.isRestored
-    ? [`${name} is the one that was restored. Publish it only if it is your latest revision.`]
+    ? [`${name} is the one that was restored. Publish it only if it is your latest.`]
     : [`${name} is current, but is not in use: ${printable(publication?.whyNone ?? '')}`];
 }
 
-function withdrawnLines({ proposal: { undo, publishes } }: Review): string[] {
-  if (undo === undefined) return [];
-  if (undo.withdrawn.length === 0) return ['The undo withdraws no change.'];
+function fileLines({ files }: Review, { isFull }: Layout): string[] {
+  const shown = isFull ? files : files.slice(0, limits.files);
+  const hidden = files.length - shown.length;
   return [
-    `The undo ${publishes ? 'withdraws' : 'has already withdrawn'} ${count(undo.withdrawn.length, 'change')}:`,
-    ...undo.withdrawn.map(withdrawnLine),
+    ...shown.map(({ change, path }) => `  ${change.toLowerCase().padEnd(7)}  ${printable(path)}`),
+    ...(hidden > 0 ? [`  … and ${count(hidden, 'more file')} (--full lists all)`] : []),
   ];
 }
 
-function withdrawnLine({ id, revision, commit, startedBy }: Change): string {
-  const origin = `${commit && `, commit ${shortCommit(commit)}`}, by ${startedBy}`;
-  return printable(`  ${shortChange(id)}  revision ${shortRevision(revision)}${origin}`);
+/** Shows the nodes in scope, and then those that only a later update would change. */
+function nodeLines(review: Review, diffs: PlanDiffs, { isFull, view }: Layout): string[] {
+  const linesOf = (nodes: readonly NodePlan[]) => groupLines(nodes, isFull, view, (group) => diffs.of(group));
+  const outOfScope = new Set(review.outOfScope);
+  const nodes = shownPlans(review);
+  const now = linesOf(nodes.filter(({ identity }) => !outOfScope.has(identity)));
+  const later = linesOf(nodes.filter(({ identity }) => outOfScope.has(identity)));
+  const lines = later.length > 0 ? [...now, 'Left out now, but changed by a later update:', ...later] : now;
+  return lines.at(-1) === '' ? lines.slice(0, -1) : lines;
 }
 
-function nodeLines({ plan, omitted, outOfScope, proposal }: Review, { isFull, view }: Layout): string[] {
-  // The differences of the nodes that an undo leaves out come from other changes.
+/** The differences of the nodes that an undo leaves out come from other changes. */
+function shownPlans({ plan, outOfScope, proposal }: Review): NodePlan[] {
   const hidden = new Set(proposal.undo === undefined ? [] : outOfScope);
-  const nodes = plan.nodes.filter(({ identity }) => !hidden.has(identity));
-  return nodes.length + omitted > 0 ? changeLines({ ...plan, nodes }, isFull, view, omitted) : [];
+  return plan.nodes.filter(({ identity }) => !hidden.has(identity));
+}
+
+/** Sums up the groups, unless a single one has exactly the selected nodes. */
+function summaryLines(review: Review, { verbose }: Flags): string[] {
+  const nodes = shownPlans(review);
+  const listed = nodes.filter(isListed);
+  const isOneGroup = grouped(listed).length === 1 && listed.length === review.selected.length;
+  if (nodes.length + review.omitted === 0 || (isOneGroup && !verbose)) return [];
+  return [totalsLine({ nodes, revision: '' }, review.omitted), ...hookNotes(review)];
 }
 
 function earlierLists(review: Review): NodeList[] {
@@ -139,12 +201,12 @@ function brokenLists({ broken, proposal, plan }: Review): NodeList[] {
   const frozen = new Set(
     plan.nodes.filter(({ leftOutReason }) => leftOutReason === 'FROZEN').map(({ identity }) => identity),
   );
-  const subject = proposal.undo === undefined ? 'The revision breaks' : 'The earlier revision does not cover';
+  const subject = proposal.undo === undefined ? 'The change breaks' : 'The earlier profiles do not cover';
   return [...new Set(broken.map(({ reason }) => reason))].map((reason) => {
     const names = broken.filter((node) => node.reason === reason).map(({ identity }) => identity);
     const nodes = count(names.length, 'configured node');
     const title = names.every((name) => frozen.has(name))
-      ? `The revision freezes ${nodes}:`
+      ? `The ${proposal.undo === undefined ? 'change' : 'undo'} freezes ${nodes}:`
       : `${subject} ${nodes} (${printable(reason)}):`;
     return { title, style: 'bad', names };
   });
@@ -171,15 +233,13 @@ function listLines({ title, style, paths = [], names }: NodeList, { isFull, view
   ];
 }
 
-function consequences(review: Review): string[] {
-  const { proposal, plan, hasFilter } = review;
-  const forNewMachines = `New, waiting and reprovisioned machines receive the revision at once${hasFilter ? ', whatever the filters are' : ''}.`;
+function consequences(review: Review, flags: Flags): string[] {
+  const { proposal, plan, hasFilter, leftOut } = review;
+  const forNewMachines = `New, waiting and reprovisioned machines receive the change at once${hasFilter ? ', whatever the filters are' : ''}.`;
+  const helperNodes = `The change leaves out ${count(leftOut.helper ?? 0, 'node')} that the helper configures. Use "slipway update" for them.`;
   return [
-    ...hookNotes(review),
-    ...(proposal.publishes ? [forNewMachines] : []),
-    ...(proposal.publishes ? proposal.response.outdatedRollouts : []).map(
-      (id) => `Rollout ${printable(id)} will stop, because the revision changes its remaining nodes.`,
-    ),
+    ...(proposal.publishes ? [forNewMachines, ...stopNotes(review, flags)] : []),
+    ...(leftOut.helper ? [helperNodes] : []),
     ...(plan.updatesEnabled
       ? scopeNotes(review)
       : ['Updates need node_keys, which is off. Use "slipway reprovision" afterwards.']),
@@ -188,7 +248,15 @@ function consequences(review: Review): string[] {
   ];
 }
 
-/** Sums up the selected nodes, because the plan also lists other nodes, and may hide some groups. */
+function stopNotes({ proposal }: Review, { verbose }: Flags): string[] {
+  const ids = proposal.response.outdatedRollouts;
+  if (ids.length === 0) return [];
+  const names = verbose ? ` (rollout ${printable(ids.join(', '))})` : '';
+  return [
+    `${count(ids.length, 'update')} in progress${names} will stop, because this change affects the remaining nodes.`,
+  ];
+}
+
 function hookNotes(review: Review): string[] {
   const nodesByHook = new Map<string, number>();
   for (const { effects } of selectedPlans(review)) {
@@ -213,10 +281,10 @@ function scopeNotes({ outOfScope, options, proposal, hasFilter }: Review): strin
 
 function undoNote({ proposal }: Review): string {
   const { id, currentId } = proposal.response;
-  if (currentId === '') return 'A failure cannot be undone, because this is the first revision.';
+  if (currentId === '') return 'A failure cannot be undone, because this is the first change.';
   if (currentId === id)
     return 'A failure is not undone automatically, because this change publishes nothing new.';
-  return `If the new content fails and stops the rollout, the site goes back to revision ${printable(shortRevision(currentId))}, provided that this is safe.`;
+  return 'If the new content fails, the site undoes the change, provided that is safe.';
 }
 
 function selectedPlans({ plan, selected }: Review): NodePlan[] {

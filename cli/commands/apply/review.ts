@@ -18,7 +18,8 @@ import { warnAboutServices } from '../../rollout/service-findings.js';
 import { warnAbout, warnAboutFailuresElsewhere, warnAboutNodes } from '../../rollout/update-warnings.js';
 import { warnOnce } from '../../terminal.js';
 import { type CommitOrder, commitWarning, findCommitOrder } from './commit-order.js';
-import { type Comparison, compareWithCurrent } from './comparison.js';
+import { type Comparison, compareWithNodes } from './comparison.js';
+import { withoutHelperNodes } from './compat/helper-nodes.js';
 import type { Proposal } from './proposal.js';
 import type { ChangePlan, Context } from './runner.js';
 
@@ -40,7 +41,7 @@ export interface Review extends ChangePlan, Comparison {
 /** Checks the filters, and plans the change. @throws CommandError */
 export async function prepareReview(
   proposal: Proposal,
-  options: ChangeOptions,
+  given: ChangeOptions,
   status: GetStatusResponse,
   context: Context,
 ): Promise<Review> {
@@ -48,18 +49,11 @@ export async function prepareReview(
   await checkFilters(proposal, context);
   for (const warning of proposal.response.warnings) warnOnce(terminal, printable(warning));
   const commits = await findCommitOrder(proposal, context);
-  const planned = await withNodeProgress(terminal, 'Planning', (report) =>
-    runner.plan(proposal, options, report),
+  const whole = await withNodeProgress(terminal, 'Planning', (report) =>
+    runner.plan(proposal, given, report),
   );
-  const comparison = proposal.publishes
-    ? await compareWithCurrent(
-        provisioner,
-        proposal.response.currentId,
-        proposal.candidate,
-        planned,
-        terminal,
-      )
-    : { files: [], diff: undefined };
+  const { planned, options } = withoutHelperNodes(whole, given);
+  const comparison = await compareWithNodes(proposal, planned, context);
   const { nodes, updatesEnabled } = planned.plan;
   const outOfScope = new Set(planned.outOfScope);
   return {

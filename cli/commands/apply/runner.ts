@@ -1,10 +1,12 @@
 // The interface through which `slipway apply` plans and follows a change, with a provisioner of any release.
 
+import type { WaitOptions } from '../../../client/change-api.js';
 import {
   type Change,
   ChangeOptions,
   type LeftOutCounts,
   type PlanChangeResponse,
+  type ReviewedNodes,
 } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { fromDuration, toDuration } from '../../../shared/grpc/time.js';
@@ -22,7 +24,9 @@ export interface Flags extends RolloutFlags {
   readonly allowBreaking?: true;
   readonly allowDeferred?: true;
   readonly allowOlder?: true;
+  readonly message?: string;
   readonly full?: true;
+  readonly verbose?: true;
 }
 
 /** One run of the command. */
@@ -40,24 +44,37 @@ export interface ChangePlan extends PlanChangeResponse {
   readonly leftOut: LeftOutCounts;
 }
 
+/** What the admin has agreed to. */
+export interface Approval {
+  readonly proposal: Proposal;
+  readonly options: ChangeOptions;
+  /** Undefined if the provisioner is too old to limit a change to its review. */
+  readonly reviewed: ReviewedNodes | undefined;
+}
+
+export type Signals = Pick<WaitOptions, 'interrupt' | 'leave'>;
+
+/** The limit of `skipped` and of the reviewed nodes. */
+export const maxListedNodes = 100_000;
+
 /** Methods reject with a CommandError. A change has no ID if the provisioner does not store it. */
 export interface ChangeRunner {
   plan(proposal: Proposal, options: ChangeOptions, report: ReportNodes): Promise<ChangePlan>;
   /**
-   * Applies the proposal, and returns once the change has a rollout or has ended.
+   * Applies the proposal, and returns once the change has selected its nodes or has ended.
    *
    * @param interrupt stops the change when it is aborted
    * @param onStarted is called once the revision is current
    */
-  start(
-    proposal: Proposal,
-    options: ChangeOptions,
-    interrupt: AbortSignal,
-    onStarted: (change: Change) => void,
-  ): Promise<Change>;
+  start(approval: Approval, interrupt: AbortSignal, onStarted: (change: Change) => void): Promise<Change>;
   stop(change: Change): Promise<unknown>;
-  /** Returns the change once it is no longer active. Call it after its rollout has ended. */
-  untilEnded(change: Change, interrupt: AbortSignal): Promise<Change>;
+  /** Polls the change until `isDone` accepts it. A change that is not stored is returned as it is. */
+  until(change: Change, isDone: (change: Change) => boolean, signals: Signals): Promise<Change>;
+}
+
+/** Returns the title to send. Without one, the provisioner describes the change. */
+export function titleOf({ candidate }: Proposal, { message }: Flags): string | undefined {
+  return message ?? candidate.subject;
 }
 
 /** Gives an undo the pace of its change, unless the flags set another. */
@@ -100,5 +117,6 @@ export function joinPages(pages: readonly PlanChangeResponse[]): ChangePlan {
     booting: pages.flatMap(({ booting }) => booting),
     leftOut: sumLeftOut(pages.map(({ leftOut }) => leftOut)),
     matching: pages.reduce((sum, { matching }) => sum + matching, 0),
+    plannedAt: pages[0]?.plannedAt,
   };
 }

@@ -11,7 +11,10 @@ import { compareNode, type NodeChange, type Verdict } from './node-change.js';
 
 export type DiffInput = ProfileInput | { readonly identity: string; readonly missingReason: string };
 
-type Group = NodeChange & { readonly nodes: string[] };
+/** `oldSet` replaces the old profiles for this node. */
+export type ComparedInput = DiffInput & { readonly oldSet?: ProfileSet | undefined };
+
+export type DiffGroup = NodeChange & { readonly nodes: string[] };
 
 export interface DiffReport {
   readonly changed: number;
@@ -19,7 +22,7 @@ export interface DiffReport {
   /** The nodes for which the new profiles fail, even if the old ones failed too. */
   readonly failed: number;
   /** Largest first. Each has the change of its first node. */
-  readonly groups: readonly Group[];
+  readonly groups: readonly DiffGroup[];
   readonly skipped: readonly { readonly reason: string; readonly nodes: readonly string[] }[];
 }
 
@@ -47,11 +50,11 @@ export class DiffLimitError extends CommandError {
 export async function compareNodes(
   oldSet: ProfileSet,
   newSet: ProfileSet,
-  inputs: AsyncIterable<DiffInput> | Iterable<DiffInput>,
+  inputs: AsyncIterable<ComparedInput> | Iterable<ComparedInput>,
   limits = defaultLimits,
 ): Promise<DiffReport> {
   const totals = { changed: 0, unchanged: 0, failed: 0 };
-  const groups = new Map<string, Group>();
+  const groups = new Map<string, DiffGroup>();
   const skipped = new Map<string, string[]>();
   const endsAt = performance.now() + limits.ms;
   let bytes = 0;
@@ -62,7 +65,7 @@ export async function compareNodes(
       skipped.get(input.missingReason)?.push(input.identity);
       continue;
     }
-    const change = compareNode(oldSet, newSet, input);
+    const change = compareNode(input.oldSet ?? oldSet, newSet, input);
     const text = changeText(change);
     if (text === '') {
       totals.unchanged++;
@@ -94,7 +97,19 @@ export function reportText({ changed, unchanged, failed, groups, skipped }: Diff
     ...skipped.map(({ reason, nodes }) => `${listNames(nodes)}\nnot compared: no stored input (${reason})\n`),
     `${count(changed, 'node')} changed, ${unchanged} unchanged${others}\n`,
   ];
-  return sections.map((text) => text.replaceAll(/[^\t\n]+/g, printable)).join('\n');
+  return sections.map(printableText).join('\n');
+}
+
+/**
+ * Formats only the settings and files of a change, escaped like the report. If the old profiles do not configure the node,
+ * they do not show which files it has, so no file is called new.
+ */
+export function contentText(change: NodeChange): string {
+  return printableText(patchText(change, change.old.result === 'CONFIGURED' ? '/dev/null' : '(not known)'));
+}
+
+function printableText(text: string): string {
+  return text.replaceAll(/[^\t\n]+/g, printable);
 }
 
 function listNames(nodes: readonly string[]): string {
@@ -103,16 +118,21 @@ function listNames(nodes: readonly string[]): string {
 }
 
 /** Returns empty text if nothing changes. A failure is always shown, because it can hide a change. */
-function changeText({ old, new: next, settings, files }: NodeChange): string {
+function changeText(change: NodeChange): string {
+  const { old, new: next } = change;
   const isSame = isDeepStrictEqual(old, next) && next.result !== 'FAILED';
-  return [
-    isSame ? '' : `old: ${describe(old)}\nnew: ${describe(next)}\n`,
-    settings && `--- (settings)\n+++ (settings)\n${settings}`,
-    ...files.map(({ path, change, diff }) => {
-      const name = (absentIf: typeof change) => (change === absentIf ? '/dev/null' : printable(path));
-      return `--- ${name('ADDED')}\n+++ ${name('REMOVED')}\n${diff}`;
-    }),
-  ].join('');
+  const verdicts = isSame ? '' : `old: ${describe(old)}\nnew: ${describe(next)}\n`;
+  return verdicts + patchText(change, '/dev/null');
+}
+
+/** @param origin the old name of an added file */
+function patchText({ settings, files }: NodeChange, origin: string): string {
+  const patches = files.map(({ path, change, diff }) => {
+    const from = change === 'ADDED' ? origin : printable(path);
+    const to = change === 'REMOVED' ? '/dev/null' : printable(path);
+    return `--- ${from}\n+++ ${to}\n${diff}`;
+  });
+  return [settings && `--- (settings)\n+++ (settings)\n${settings}`, ...patches].join('');
 }
 
 function describe({ result, profile, message }: Verdict): string {

@@ -15,7 +15,7 @@ import { editedPaths } from '../describe/installation.js';
 import { joinLines, printableLines } from '../text/multiline.js';
 import { colourise, type Style } from '../text/style.js';
 import type { View } from '../text/view.js';
-import { indented } from '../text/wrap.js';
+import { indented, wrap } from '../text/wrap.js';
 import {
   editNotes,
   effectNotes,
@@ -42,6 +42,13 @@ export interface PlanLayout {
   readonly isPublishing?: boolean;
 }
 
+/** The text that a group of nodes would receive. */
+export interface GroupDiff {
+  readonly lines: readonly string[];
+  /** Returns true if the lines show this for every node of the group, such as `changed` for a path. */
+  shows(change: string, path: string): boolean;
+}
+
 /** The lengths of shortened lists. */
 const limits = { groups: 10, nodes: 10, paths: 20 };
 
@@ -56,43 +63,56 @@ export function planLines(plan: PlanNodesResponse, layout: PlanLayout, view: Vie
   if (plan.nodes.length === 0) return ['No confirmed node matches, so nothing would change.'];
   const mustWait = layout.isPaused && plan.nodes.some(({ selected }) => selected);
   return [
-    ...changeLines(plan, layout.full, view),
+    ...groupLines(plan.nodes, layout.full, view),
+    totalsLine(plan),
     nextStep(plan, layout),
     ...(mustWait ? [`${pausedAdvice}.`] : []),
   ];
 }
 
 /**
- * Returns the groups of nodes and the summary, without advice on how to apply them.
+ * Returns the groups of nodes and their findings, each followed by an empty line.
  *
- * @param omitted the number of unchanged nodes that the plan does not list
+ * @param diffOf puts a diff into each group, and the names before it
  */
-export function changeLines(plan: PlanNodesResponse, isFull: boolean, view: View, omitted = 0): string[] {
+export function groupLines(
+  nodes: readonly NodePlan[],
+  isFull: boolean,
+  view: View,
+  diffOf?: (group: readonly NodePlan[]) => GroupDiff,
+): string[] {
   const shorten = <T>(items: readonly T[], kind: keyof typeof limits, format: (item: T) => string[]) => {
     const shown = isFull ? items : items.slice(0, limits[kind]);
     const hidden = items.length - shown.length;
     const more = `… and ${count(hidden, `more ${kind.slice(0, -1)}`)} (--full lists all)`;
     return [...shown.flatMap(format), ...(hidden > 0 ? [more] : [])];
   };
-  const groupLines = (group: readonly NodePlan[], title: string, style: Style) => {
+  const linesOf = (group: readonly NodePlan[], title: string, style: Style) => {
     const profiles = [...new Set(group.map(({ profile }) => printable(profile)))].filter(Boolean);
     const source = profiles.length > 0 ? ` (profile ${profiles.join(', ')})` : '';
-    const identities = shorten(group, 'nodes', ({ identity }) => [printable(identity)]);
-    return [
-      colourise({ text: `${count(group.length, 'node')} ${title}${source}:`, style }, view),
-      ...shorten(group.slice(0, 1).flatMap(detailsOf), 'paths', (line) => [line]).map((line) => `  ${line}`),
-      ...[...group.slice(0, 1).flatMap(noteLines), ...groupAdvice(group)].map((line) => `  ${line}`),
-      ...indented(identities.join(', '), 4, view.columns),
-      '',
-    ];
+    const heading = `${count(group.length, 'node')} ${title}${source}:`;
+    const names = shorten(group, 'nodes', ({ identity }) => [printable(identity)]).join(', ');
+    const diff = diffOf?.(group);
+    const first = group.slice(0, 1);
+    const details = [
+      ...shorten(
+        first.flatMap((node) => detailsOf(node, diff)),
+        'paths',
+        (line) => [line],
+      ),
+      ...first.flatMap(noteLines),
+      ...groupAdvice(group),
+    ].map((line) => `  ${line}`);
+    const styled = (text: string) => colourise({ text, style }, view);
+    if (diff === undefined) return [styled(heading), ...details, ...indented(names, 4, view.columns), ''];
+    return [...wrap(`${heading} ${names}`, view.columns).map(styled), ...diff.lines, ...details, ''];
   };
-  const withResult = (wanted: Section) => plan.nodes.filter((node) => sectionOf(node) === wanted);
   const body = sections.flatMap(([result, title, style]) =>
-    shorten(grouped(withResult(result).filter(isListed)), 'groups', (group) =>
-      groupLines(group, title, style),
+    shorten(grouped(inSection(nodes, result).filter(isListed)), 'groups', (group) =>
+      linesOf(group, title, style),
     ),
   );
-  const findings = planFindings(plan.nodes).flatMap(({ first, identities }) => [
+  const findings = planFindings(nodes).flatMap(({ first, identities }) => [
     colourise(
       { text: `${count(identities.length, 'node')} with ${printable(first.code)}:`, style: 'bad' },
       view,
@@ -107,13 +127,24 @@ export function changeLines(plan: PlanNodesResponse, isFull: boolean, view: View
     ),
     '',
   ]);
+  return [...body, ...findings];
+}
+
+/** @param omitted the number of unchanged nodes that the plan does not list */
+export function totalsLine(
+  { nodes, revision }: Pick<PlanNodesResponse, 'nodes' | 'revision'>,
+  omitted = 0,
+): string {
   const totals = sections.flatMap(([result, title]) => {
-    const length = withResult(result).length + (result === PlanResult.UNCHANGED ? omitted : 0);
+    const length = inSection(nodes, result).length + (result === PlanResult.UNCHANGED ? omitted : 0);
     return length > 0 ? [`${length} ${title}`] : [];
   });
-  const revision = plan.revision && ` at revision ${printable(shortRevision(plan.revision))}`;
-  const summary = `Planned ${count(plan.nodes.length + omitted, 'node')}${revision}: ${totals.join(', ')}.`;
-  return [...body, ...findings, summary];
+  const source = revision && ` at revision ${printable(shortRevision(revision))}`;
+  return `Planned ${count(nodes.length + omitted, 'node')}${source}: ${totals.join(', ')}.`;
+}
+
+function inSection(nodes: readonly NodePlan[], section: Section): NodePlan[] {
+  return nodes.filter((node) => sectionOf(node) === section);
 }
 
 /** Omits the plan, because it was made from the previous profiles and ignores the edit. */
@@ -166,10 +197,10 @@ function noteLines(node: NodePlan): string[] {
   return [edits, editNotes(node), effectNotes(node)].flat();
 }
 
-function detailsOf(node: NodePlan): string[] {
+function detailsOf(node: NodePlan, diff: GroupDiff | undefined): string[] {
   const { reason, message } = node;
   if (sectionOf(node) === 'FROZEN') return [`Reason: ${joinLines(message)}`];
-  const changes = pathChanges(node);
+  const changes = pathChanges(node).filter(([change, path]) => !diff?.shows(change, path));
   const width = Math.max('changed'.length, ...changes.map(([change]) => change.length));
   const paths = changes.map(([change, path]) => `${change.padEnd(width)}  ${path}`);
   return reason === '' ? paths : [`${printable(reason)}: ${joinLines(message)}`, ...paths];

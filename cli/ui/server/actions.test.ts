@@ -116,7 +116,8 @@ test("reports a slow plan's progress, and computes it only once", async () => {
 });
 
 test('leaves retired nodes out of a rollout, and unconfirmed ones out of an update, and those that match later out of both', async () => {
-  const { act, startRollout, selectAll, records } = setUp();
+  const { act, startRollout, selectAll, records, site } = setUp();
+  site.nodes = [NodePlan.create({ identity: 'confirmed', result: PlanResult.CHANGED })];
   const selection = await selectAll();
   records.push(NodeRecord.create({ identity: 'later', state: NodeState.CONFIRMED }));
   for (const operation of ['restart', 'update']) await act({ action: 'roll', operation, selection, ...pace });
@@ -137,6 +138,14 @@ test('passes the fingerprints to an update, and leaves out the nodes that have l
   await act({ action: 'roll', operation: 'update', selection: await selectAll(), ...pace });
   const request = { identities: ['confirmed'], fingerprints: ['f'] };
   expect(startRollout.mock.calls).toMatchObject([[request], [request]]);
+});
+
+test('updates one named node whatever its plan says, as the command does', async () => {
+  const { act, startRollout, records, site } = setUp();
+  records.splice(0, records.length, NodeRecord.create({ identity: 'lost', state: NodeState.CONFIRMED }));
+  site.nodes = [NodePlan.create({ identity: 'lost', result: PlanResult.FAILED, reason: 'PROFILE_LOST' })];
+  await act({ action: 'roll', operation: 'update', selection: { identities: ['lost'] }, ...pace });
+  expect(startRollout.mock.calls).toMatchObject([[{ identities: ['lost'] }]]);
 });
 
 test('starts no rollout for a selection that is empty or has expired', async () => {

@@ -2,14 +2,15 @@
 
 import { pageSize } from '../../../client/pages.js';
 import { startRollout } from '../../../client/start-rollout.js';
-import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { StartRolloutRequest } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { counted } from '../../../shared/text.js';
 import { fetchPlan, type Plan } from '../../connection/plan.js';
 import { filterOf } from '../../options/node-filter.js';
 import { retired } from '../../presentation/describe/failures.js';
 import { type OperationName, operations } from '../../presentation/describe/rollouts.js';
-import { describeLeftOut, noPlannedNodes } from '../../rollout/select-updates.js';
+import { leftOutReasons } from '../../rollout/left-out.js';
+import { noPlannedNodes, splitForUpdate } from '../../rollout/select-updates.js';
 import { warnIfUnanswered } from '../../rollout/start.js';
 import type { ActionRequest, Notice, Pace } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
@@ -35,40 +36,40 @@ export async function applyPlan(
   return start(api, updatesEnabled ? 'update' : 'reprovision', nodesToApply(plan), request, plan);
 }
 
-/** Leaves out retired nodes and, from an update, those that are not confirmed or that the plan does not select. */
+/** Leaves out retired nodes and, from an update, those that `slipway update` leaves out. */
 export async function roll(
   api: ProvisionerApi,
   selections: Selections,
   request: Extract<ActionRequest, { action: 'roll' }>,
 ): Promise<Notice> {
-  const isUpdate = request.operation === 'update';
-  const site = isUpdate ? await currentSite(api) : undefined;
+  const site = request.operation === 'update' ? await currentSite(api) : undefined;
   if (site?.updatesEnabled === false) throw new HttpError(409, 'updates need node_keys, which is off');
-  const records: Pick<NodeRecord, 'identity' | 'state' | 'reason'>[] = [];
+  const nodes: Pick<NodeRecord, 'identity' | 'state'>[] = [];
+  let retiredNodes = 0;
   for await (const page of selections.pages(request.selection))
-    for (const { identity, state, reason } of page) records.push({ identity, state, reason });
-  const identities = records
-    .filter(({ state, reason }) => (isUpdate ? state === NodeState.CONFIRMED : reason !== retired))
-    .map(({ identity }) => identity);
-  const plan = site && (await planNodes(api, site, identities));
-  // One named node gets an update that reports its own result. Without its profile, that would only be a failure.
-  const unselected = (plan?.nodes ?? []).filter(
-    ({ selected, leftOutReason }) => !selected && (records.length > 1 || leftOutReason === 'PROFILE_LOST'),
-  );
-  const unselectedNames = new Set(unselected.map(({ identity }) => identity));
-  const selected = identities.filter((identity) => !unselectedNames.has(identity));
-  const reasons = describeLeftOut(unselected);
+    for (const { identity, state, reason } of page) {
+      if (reason === retired) retiredNodes += 1;
+      else nodes.push({ identity, state });
+    }
+  const plan = site && (await planNodes(api, site, namesOf(nodes)));
+  const plans = new Map(plan?.nodes.map((node) => [node.identity, node]));
+  const update = plan && splitForUpdate(nodes, plans, nodes.length + retiredNodes === 1);
+  const selected = update?.selected ?? nodes;
+  const reasons = update ? leftOutReasons(update.leftOut) : [];
   if (selected.length === 0 && reasons.length > 0)
     throw new HttpError(
       409,
       `nothing to update: the selection has only ${reasons.join(' and ')}; see the plan`,
     );
-  const notice = await start(api, request.operation, selected, request, plan);
-  const ineligible = records.length - identities.length;
-  if (ineligible > 0) reasons.unshift(counted(ineligible, isUpdate ? 'unconfirmed node' : 'retired node'));
+  const notice = await start(api, request.operation, namesOf(selected), request, plan);
+  if (retiredNodes > 0) reasons.unshift(counted(retiredNodes, 'retired node'));
   return reasons.length === 0
     ? notice
-    : { ...notice, message: `${notice.message}, without ${reasons.join(' and ')}` };
+    : { ...notice, message: `${notice.message}, leaving out ${reasons.join(' and ')}` };
+}
+
+function namesOf(nodes: readonly Pick<NodeRecord, 'identity'>[]): string[] {
+  return nodes.map(({ identity }) => identity);
 }
 
 /** Plans the named nodes at the site's revision. @throws HttpError if the profiles change meanwhile */

@@ -1,6 +1,7 @@
 // Carries out a change from the command, for a site with a provisioner that is older than 0.6.0.
 // Remove it when the command stops supporting those provisioners.
 
+import { ChangeApi } from '../../../../client/change-api.js';
 import { pageSize, pagesOf } from '../../../../client/pages.js';
 import { rowMatcherOf } from '../../../../services/provisioner/offline/profiles.js';
 import {
@@ -26,10 +27,11 @@ import { selectUpdates } from '../../../rollout/select-updates.js';
 import { findNodes, type Provisioner, startSelected } from '../../../rollout/start.js';
 import type { Terminal } from '../../../terminal.js';
 import type { Proposal } from '../proposal.js';
-import { type ChangePlan, type ChangeRunner, type Flags, joinPages } from '../runner.js';
+import { type Approval, type ChangePlan, type ChangeRunner, type Flags, joinPages } from '../runner.js';
 
 export class OlderRunner implements ChangeRunner {
   readonly #provisioner: Provisioner;
+  readonly #api: ChangeApi;
   readonly #flags: Flags;
   /** Prints nothing, because the review has the warnings. */
   readonly #terminal: Terminal;
@@ -39,6 +41,7 @@ export class OlderRunner implements ChangeRunner {
 
   constructor(provisioner: Provisioner, flags: Flags, terminal: Terminal) {
     this.#provisioner = provisioner;
+    this.#api = new ChangeApi(provisioner.call);
     this.#flags = flags;
     this.#terminal = { ...terminal, err: () => {}, shownWarnings: new Set() };
   }
@@ -54,8 +57,9 @@ export class OlderRunner implements ChangeRunner {
       force: options.force,
     };
     const fetchPage = async (pageToken: string) => {
-      const { plan = PlanNodesResponse.create(), broken } = await proposal.withCandidate(() =>
-        this.#provisioner.call(revisions.planCandidate, { ...request, pageToken }),
+      const { plan = PlanNodesResponse.create(), broken } = await this.#api.withCandidate(
+        proposal.source,
+        () => this.#provisioner.call(revisions.planCandidate, { ...request, pageToken }),
       );
       report(plan.nodes.length, plan.total);
       return { ...PlanChangeResponse.create(), plan, broken, nextPageToken: plan.nextPageToken };
@@ -79,8 +83,7 @@ export class OlderRunner implements ChangeRunner {
   }
 
   async start(
-    proposal: Proposal,
-    options: ChangeOptions,
+    { proposal, options }: Approval,
     interrupt: AbortSignal,
     onStarted: (change: Change) => void,
   ): Promise<Change> {
@@ -100,11 +103,10 @@ export class OlderRunner implements ChangeRunner {
       hasFilter(flags) ? current.filter(({ identity }) => names.has(identity)) : current,
       options,
     );
-    const { force, allowRemoval } = options;
     const filter = NodeFilter.create({ match: flags.match ?? '' });
     const selection = await selectUpdates(
       this.#provisioner,
-      { filter, matching, isOneUpdate: false, isPartial: false, force, allowRemoval, reuseAssessments: true },
+      { filter, matching, isOneUpdate: false, isPartial: false, flags, reuseAssessments: true },
       this.#terminal,
     );
     if (withoutSecrets(selection.revision) !== change.revision)
@@ -120,7 +122,7 @@ export class OlderRunner implements ChangeRunner {
     return this.#provisioner.call(RolloutServiceService.stopRollout, { id: rollout });
   }
 
-  async untilEnded(change: Change): Promise<Change> {
+  async until(change: Change): Promise<Change> {
     return change;
   }
 
@@ -138,7 +140,7 @@ export class OlderRunner implements ChangeRunner {
     const { commit } = proposal.candidate;
     const request = { id, base, commit, stopRollouts, isUndo: this.#flags.revision !== undefined };
     try {
-      const reply = await proposal.withCandidate(() =>
+      const reply = await this.#api.withCandidate(proposal.source, () =>
         this.#provisioner.call(revisions.publishRevision, request),
       );
       return reply.lateMembers;
