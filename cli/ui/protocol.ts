@@ -19,8 +19,7 @@ export const pageNames = [
   'nodes',
   'node',
   'identities',
-  'rollouts',
-  'rollout',
+  'changes',
   'change',
   'plan',
   'events',
@@ -125,7 +124,7 @@ export interface Overview {
   /** Why `attention` and the counts may be incomplete. */
   readonly gaps: readonly string[];
   readonly pendingMachines: number;
-  readonly runningRollouts: readonly RolloutRow[];
+  readonly inProgress: readonly ChangeRow[];
   readonly states: readonly StateName[];
   readonly progress: Progress;
   /** Null if the provisioner has not reported it. */
@@ -172,7 +171,7 @@ export interface NodeRow {
   readonly state: StateName;
   /** Null if the provisioner is too old to diagnose the node. */
   readonly health: HealthName | null;
-  /** The sentence of `slipway why`, or the last result if the node is not diagnosed. */
+  /** The most urgent finding, or the last result if the node is not diagnosed. May be empty. */
   readonly detail: string;
   /** True if it came back unconfigured after a confirmation, without an operator's request. */
   readonly returnedUnrequested: boolean;
@@ -316,13 +315,20 @@ export type PlanView =
       readonly warning: string;
     };
 
-export interface RolloutRow {
+/** A change, or a rollout that no change has started. */
+export interface ChangeRow {
   readonly id: string;
   readonly title: string;
-  readonly state: TonedText;
+  readonly result: TonedText;
+  readonly isUndone: boolean;
   readonly started: string;
   readonly by: string;
-  readonly totals: string;
+  /** Its first paths on nodes. May be empty. */
+  readonly paths: string;
+  /** The command that undoes it, if it has failed, its content is still served, and an undo would help. */
+  readonly neededUndo: string;
+  /** A line for its rollout, and one for its waiting machines, if it has them. */
+  readonly totals: readonly string[];
   /** A sentence about what it waits for. May be empty. */
   readonly waiting: string;
   /** The parts of its progress bar. */
@@ -331,36 +337,7 @@ export interface RolloutRow {
   readonly percent: number;
 }
 
-export interface ChangeRow {
-  readonly id: string;
-  /** Also says whether it is an undo. */
-  readonly title: string;
-  readonly result: TonedText;
-  readonly isUndone: boolean;
-  readonly started: string;
-  readonly by: string;
-  readonly commit: string;
-  /** A line with its first files, and one with its first paths on nodes. */
-  readonly edits: readonly string[];
-  /** Sentences about its undo, and about why it has no rollout. */
-  readonly notes: readonly string[];
-  /** Empty if it cannot be undone. */
-  readonly undoCommand: string;
-  /** True if it has failed, its content is still served, and an undo would help. */
-  readonly needsUndo: boolean;
-}
-
-export interface ChangeDetails extends ChangeRow {
-  readonly facts: readonly Fact[];
-  /** Lead to its rollout and to the related changes. */
-  readonly links: readonly Link[];
-}
-
-export type RolloutListItem =
-  | { readonly rollout: RolloutRow; readonly change: ChangeRow | null }
-  | { readonly rollout: null; readonly change: ChangeRow };
-
-export interface RolloutResultRow {
+export interface ResultRow {
   readonly identity: string;
   readonly result: TonedText;
   readonly detail: string;
@@ -368,25 +345,38 @@ export interface RolloutResultRow {
   readonly output: readonly string[];
 }
 
-export interface RolloutDetails extends RolloutRow {
-  /** Null unless a stored change has started it. */
-  readonly change: ChangeDetails | null;
-  /** Precedes the totals: a percentage, or a word if the rollout has failed or stopped. */
-  readonly headline: string;
-  /** Says why it stopped, and whether new machines still receive a profile that failed. It can be empty. */
-  readonly notice: string;
+export interface ResultList {
+  readonly rows: readonly ResultRow[];
+  readonly more: number;
+}
+
+export interface NodeGroup {
+  readonly title: string;
+  readonly note: string;
+  readonly names: readonly string[];
+  readonly more: number;
+}
+
+export interface ChangeDetails extends ChangeRow {
+  /** The ID of the rollout to which `next` applies. */
+  readonly rollout: string;
   readonly next: 'stop' | 'cancel' | 'resume' | 'plan' | 'none';
-  /** The first nodes that are still absent. */
-  readonly absent: readonly RolloutResultRow[];
-  readonly moreAbsent: number;
-  /** Explains whether they are updated when they return. */
-  readonly absentNote: string;
+  /** Say why it stopped, and whether new machines still receive a profile that failed. */
+  readonly notes: readonly string[];
+  /** The ID of its undo. May be empty. */
+  readonly undoneBy: string;
+  /** Empty if it cannot be undone. */
+  readonly undoCommand: string;
+  /** Empty unless it is an undo. */
+  readonly withdrawn: readonly Pick<ChangeRow, 'id' | 'title'>[];
+  /** Its paths on nodes, and its files in the profiles. */
+  readonly edits: readonly Fact[];
+  readonly failures: ResultList;
+  /** The absent, updated, frozen and unfrozen nodes. */
+  readonly groups: readonly NodeGroup[];
+  readonly skipped: ResultList;
+  readonly leftOut: readonly { readonly reason: string; readonly nodes: string }[];
   readonly facts: readonly Fact[];
-  /** The first nodes that failed or whose result is unknown. */
-  readonly failures: readonly RolloutResultRow[];
-  readonly moreFailures: number;
-  /** The latest other results, newest first. */
-  readonly latest: readonly RolloutResultRow[];
 }
 
 /** An event, or a notice about missing events. */

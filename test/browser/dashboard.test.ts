@@ -300,7 +300,7 @@ test('slipway demo --ui shows healthy and failing nodes, approvals and a rollout
   await expectText(region(page, 'Health')).toMatch(/Well [1-9]/);
   await expectText(region(page, 'Needs attention')).toContain('the node is unreachable');
   await expectText(region(page, 'Needs attention')).toContain('3 machines waiting for approval');
-  await navigate(page, 'Rollouts');
+  await navigate(page, 'Changes');
   await page.getByRole('link', { name: /^Update of \d+ nodes$/ }).waitFor();
   expect(await demo.stop()).toBe(0);
 });

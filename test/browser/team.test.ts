@@ -93,6 +93,8 @@ test('approves a machine, shows its key and configuration, and sorts, exports an
   await expectText(region(page, 'Findings and states')).toContain('Condition');
   await expectText(region(page, 'Node key')).toContain(fingerprint);
   await expectText(region(page, 'Credentials')).toContain(`TLS ${name} Issued for 60 d in /etc/nginx/tls`);
+  await expectText(region(page, 'Credentials')).toContain('expires in');
+  expect((await page.getByRole('main').innerText()).match(/expires? in/g)).toHaveLength(1);
   await expectText(region(page, 'Facts')).toContain(`fqdn ${name}`);
   await expectText(region(page, 'Operator actions')).toContain('Approved Approved by operator');
   expect(await page.getByRole('main').textContent()).not.toMatch(/ssl_protocols|provisioned by Slipway/);
@@ -125,7 +127,8 @@ test('approves a machine, shows its key and configuration, and sorts, exports an
   await button(page, 'Select all 2').click();
   await expectText(region(page, 'Selection')).toContain('2 nodes selected');
   await confirm(page, 'Restart');
-  await expectText(region(page, 'Progress')).toBe('100% 2 restarted');
+  await expectText(region(page, 'Progress')).toBe('2 restarted');
+  await expectText(page.locator('.title')).toBe('Changes / Restart of 2 nodes Succeeded');
 
   await navigate(page, 'Events');
   await expectText(page.locator('td.type')).toMatch(/Restart requested .*Retired .*Approved .*Confirmed/);
@@ -143,7 +146,7 @@ test('rolls out a plan, and leads from the overview to a stopped rollout, its no
   const { folder, page, setFaults } = await startTeamSite({
     webhooks: [{ name: 'cmdb', url: `http://${receiver.address}/`, secret_file: receiver.secretFile }],
   });
-  await navigate(page, 'Rollouts');
+  await navigate(page, 'Changes');
   await page.getByRole('link', { name: 'Plan changes' }).click();
   await page.getByText('Nothing would change').waitFor();
 
@@ -154,9 +157,9 @@ test('rolls out a plan, and leads from the overview to a stopped rollout, its no
   );
   await expectAccessible(page);
   await confirm(page, 'Roll out to 4 nodes', 'Start rollout');
-  await expectText(region(page, 'Progress')).toBe('100% 4 updated');
+  await expectText(region(page, 'Progress')).toBe('4 updated');
   setFaults(`${node(2)}/configure:error:INVALID_ARGUMENT\n${node(3)}/configure:hang\n`);
-  await navigate(page, 'Rollouts');
+  await navigate(page, 'Changes');
   await expectAccessible(page);
 
   writeFileSync(join(folder, 'site.conf'), 'server {}\n');
@@ -164,7 +167,8 @@ test('rolls out a plan, and leads from the overview to a stopped rollout, its no
   await button(page, 'Roll out to 4 nodes').click();
   await page.getByLabel('Nodes at once').fill('1');
   await button(page, 'Start rollout').click();
-  await expectText(region(page, 'Progress')).toBe('Failed 1 updated, 1 failed, 2 untouched');
+  await expectText(region(page, 'Progress')).toBe('1 updated, 1 failed, 2 untouched');
+  await expectText(page.locator('.title .badge')).toBe('Failed');
   await expectText(region(page, 'Failures')).toContain(`${node(2)} Failed`);
   await button(page, 'Resume rollout').waitFor();
   await expectAccessible(page);
@@ -187,6 +191,6 @@ test('rolls out a plan, and leads from the overview to a stopped rollout, its no
   await attention(page, 'Update of 4 nodes failed').getByRole('link').click();
   await confirm(page, 'Resume rollout');
   await confirm(page, 'Stop');
-  await expectText(page.locator('.title .badge')).toBe('Stopped');
+  await expectText(page.locator('.title .badge')).toBe('Failed');
   await page.getByText(/stopped .*operator|operator .*stopped/i).waitFor();
 });

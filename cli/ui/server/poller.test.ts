@@ -17,6 +17,7 @@ function setUp() {
     listWebhooks: async () => ({ webhooks: [] }),
     getFleetHealth: vi.fn(async () => GetFleetHealthResponse.create()),
     listPendingMachines: async () => ({ machines: [], unavailable: [] }),
+    listChanges: async () => ({ changes: [] }),
     listRollouts: async () => ({ rollouts: [] }),
     listEvents: vi.fn(async () => ListEventsResponse.create()),
     listRefusals: async () => ListRefusalsResponse.create(),

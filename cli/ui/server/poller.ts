@@ -23,6 +23,7 @@ type PolledApi = Pick<
   | 'getFleetHealth'
   | 'listPendingMachines'
   | 'listRollouts'
+  | 'listChanges'
 >;
 
 const watchedIntervalMs = 1000;
@@ -48,7 +49,7 @@ export class Poller {
   #timer: Timer | undefined;
   #stopped = false;
   #growingUntil = 0;
-  #lists: Lists = {};
+  #lists: Pick<Snapshot, keyof Lists | 'changes'> = {};
   #listsDueAt = 0;
   #hasHistory = false;
   /** True until the first page's lists have been read. Those from before it opened can have any age. */
@@ -150,12 +151,13 @@ export class Poller {
 
   async #refreshLists(): Promise<void> {
     this.#listsDueAt = this.#clock.monotonic() + listIntervalMs;
-    const [health, pending, rollouts] = await Promise.all([
+    const [health, pending, rollouts, changes] = await Promise.all([
       extra(this.#api.getFleetHealth({ filter: undefined }, extraTimeoutMs)),
       extra(this.#api.listPendingMachines({}, extraTimeoutMs)),
       extra(this.#api.listRollouts({}, extraTimeoutMs)),
+      extra(this.#api.listChanges({}, extraTimeoutMs)),
     ]);
-    this.#lists = { health, pending, rollouts };
+    this.#lists = { health, pending, rollouts, changes };
   }
 
   /** The charts start empty if the event log cannot be read. */

@@ -11,7 +11,7 @@ import type { ExportRequest } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { servicesOf } from '../views/services.js';
 import { perform } from './actions.js';
-import { readChange, readRolloutList } from './change-queries.js';
+import { ChangeReader } from './change-reader.js';
 import { readEvents } from './event-queries.js';
 import { HttpError, parseBody, readJson, requireMethod, sendJson } from './http.js';
 import { streamLive } from './live-stream.js';
@@ -19,7 +19,6 @@ import { readIdentities, readNode, readNodes } from './node-queries.js';
 import { Plans } from './plans.js';
 import type { Poller } from './poller.js';
 import { viewFor } from './query-parameters.js';
-import { RolloutReader } from './rollout-reader.js';
 import { exportSchema, Selections } from './selection.js';
 
 export interface ApiContext {
@@ -40,7 +39,7 @@ export type ApiRouter = (
 export function createApiRouter(context: ApiContext): ApiRouter {
   const { api, poller, clock, allowActions } = context;
   const plans = new Plans(api, clock);
-  const rollouts = new RolloutReader(api);
+  const changes = new ChangeReader(api);
   const selections = new Selections(api, clock);
   const queries = new Map<string, (query: URLSearchParams, view: View) => unknown>([
     ['api/nodes', (query, view) => readNodes(api, query, view)],
@@ -49,9 +48,8 @@ export function createApiRouter(context: ApiContext): ApiRouter {
     ['api/identities', (query, view) => readIdentities(api, query, view)],
     ['api/events', (query, view) => readEvents(api, query, view)],
     ['api/plan', (query, view) => plans.read(query, view)],
-    ['api/rollout', (query, view) => rollouts.read(query.get('id') ?? '', view)],
-    ['api/rollouts', (_, view) => readRolloutList(api, view)],
-    ['api/change', (query, view) => readChange(api, query.get('id') ?? '', view)],
+    ['api/changes', (_, view) => changes.list(view)],
+    ['api/change', (query, view) => changes.read(query.get('id') ?? '', view)],
     [
       'api/services',
       (_, view) => {

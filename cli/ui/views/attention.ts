@@ -8,6 +8,7 @@ import type { Entry } from '../../presentation/status/services.js';
 import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import type { View } from '../../presentation/text/view.js';
 import type { Banner, Overview } from '../protocol.js';
+import { findingTone } from './tones.js';
 
 export interface Sources extends Lists {
   readonly status: GetStatusResponse;
@@ -30,14 +31,14 @@ export function attentionView(
 }
 
 function bannerOf(entry: Entry): Banner {
-  const { title, details, output = [], advice, isSevere } = entry;
+  const { code, title, details, output = [], advice, isSevere } = entry;
   const link = linkOf(entry);
   return {
     title,
     text: details.join('\n'),
     output,
     advice,
-    tone: isSevere ? 'bad' : 'warning',
+    tone: findingTone({ code, severity: isSevere ? 'CRITICAL' : 'WARNING' }),
     ...(link && { link }),
   };
 }
@@ -47,7 +48,7 @@ function linkOf({ topic, code, reason }: Entry): Banner['link'] {
   // The filter by reason applies only to provisioning.
   const query = { finding: code, ...(code === 'PROVISIONING_FAILED' && reason && { reason }) };
   if (topic === 'NODES') return { label: 'View nodes', page: 'nodes', query };
-  if (topic === 'ROLLOUT') return { label: 'View rollout', page: 'rollout', query: { id: code } };
+  if (topic === 'ROLLOUT') return { label: 'View change', page: 'change', query: { id: code } };
   if (topic === 'MACHINES' || code === 'ENROLMENT_CLOSED') return { label: 'Review', page: 'identities' };
   return code === 'PAUSED' ? undefined : { label: 'How to fix it', page: 'services' };
 }

@@ -1,6 +1,7 @@
 // Builds the page of one node from its host, its record and its events.
 
 import type { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type Binding, BindingState } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type { GetDeliveryResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
@@ -17,7 +18,7 @@ import type { Field } from '../../presentation/text/fields.js';
 import { plainText } from '../../presentation/text/style.js';
 import { formatTime } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
-import type { NodeAction, NodeDetails } from '../protocol.js';
+import type { Fact, NodeAction, NodeDetails, TonedText } from '../protocol.js';
 import { deliveryDetails } from './delivery.js';
 import { eventRow } from './events.js';
 import { healthNameOf } from './health.js';
@@ -49,18 +50,24 @@ export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
     health: healthNameOf(record),
     explanation:
       explanation === undefined ? null : { ...explanation, verdict: plainText(explanation.verdict) },
-    states: factsOf([
-      ...stateFields({ ...response, record }, view),
-      ...upkeepNamed('condition', 'last update', 'last renewal'),
-    ]),
+    states: inHealthColour(
+      factsOf([
+        ...stateFields({ ...response, record }, view),
+        ...upkeepNamed('condition', 'last update', 'last renewal'),
+      ]),
+      record,
+    ),
     facts: factsOf(fieldsOf(host, record, upkeepNamed('last seen'), view)),
     key: factsOf(bindingFields(binding, view)),
     configuration: factsOf([
       ['profile', printable(record?.profile ?? '')],
       ['revision', printable(shortRevision(record?.revision ?? ''))],
-      ...upkeepNamed('modified', 'installed', 'delivered'),
+      ...upkeepNamed('modified'),
     ]),
-    credentials: factsOf([...credentials, ...upkeepNamed('credentials')]),
+    credentials: factsOf([
+      ...credentials,
+      ...expiryFields(record, upkeepNamed('installed', 'delivered', 'credentials')),
+    ]),
     ...delivered,
     activity: events
       .filter(isOperatorAction)
@@ -76,6 +83,24 @@ export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
       response.refusals?.refusals.some(({ nodeKey }) => nodeKey && nodeKey !== binding?.nodeKey) ?? false,
     actions: actionsFor(record, binding),
   };
+}
+
+/** The field `credentials` starts with the earliest expiry, which repeats that of a listed credential. */
+function expiryFields(record: NodeRecord | undefined, fields: Field[]): Field[] {
+  if (!record?.installation?.credentials.some(({ expiresAt }) => expiresAt !== undefined)) return fields;
+  return fields
+    .toReversed()
+    .map(([name, lines]) => (name === 'credentials' ? ['note', [lines].flat().slice(1)] : [name, lines]));
+}
+
+/** Shows the findings of a failing node in the colour of that health, even if they are only warnings. */
+function inHealthColour(facts: Fact[], record: NodeRecord | undefined): Fact[] {
+  if (record?.health !== NodeHealth.FAILING) return facts;
+  const recolour = (line: TonedText): TonedText =>
+    line.tone === 'warning' ? { ...line, tone: 'bad' } : line;
+  return facts.map((fact) =>
+    fact.name === 'findings' ? { ...fact, lines: fact.lines.map(recolour) } : fact,
+  );
 }
 
 function fieldsOf(host: Host, record: NodeRecord | undefined, upkeep: Field[], view: View): Field[] {

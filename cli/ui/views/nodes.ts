@@ -4,7 +4,7 @@ import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisio
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { displayAddress, isCallHome } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { healthOf, summaryOf } from '../../presentation/describe/findings.js';
+import { causeOf, healthOf } from '../../presentation/describe/findings.js';
 import { describeRunMessage, describeRunResult } from '../../presentation/describe/outcomes.js';
 import { enumName } from '../../presentation/text/enum-name.js';
 import { capitalise } from '../../presentation/text/sentence.js';
@@ -33,8 +33,8 @@ export function nodeRow(record: NodeRecord, view: View): NodeRow {
 }
 
 function detailOf(record: NodeRecord): string {
-  const { lastOutcome, reason, message } = record;
-  if (healthOf(record) !== undefined) return capitalise(summaryOf(record));
+  const { findings, lastOutcome, reason, message } = record;
+  if (healthOf(record) !== undefined) return findings[0] ? capitalise(causeOf(findings[0])) : '';
   if (lastOutcome === Outcome.UNSPECIFIED && reason === '') return '';
   return runResult({ outcome: lastOutcome, reason, message });
 }

@@ -1,6 +1,7 @@
 // Builds the overview from the provisioner's status, the fleet's health and totals, and the recent refusals.
 
 import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
+import type { ListChangesResponse } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
@@ -8,16 +9,16 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { retired } from '../../presentation/describe/failures.js';
 import { problemOf } from '../../presentation/status/cluster.js';
-import { listed } from '../../presentation/status/extras.js';
+import { type Extra, listed } from '../../presentation/status/extras.js';
 import { enumName } from '../../presentation/text/enum-name.js';
 import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import { formatClock, formatSpan } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { Member, Overview, Progress } from '../protocol.js';
 import { attentionView, type Sources } from './attention.js';
+import { changeRow, isInProgress, subjectsOf } from './changes.js';
 import { fleetHealth } from './health.js';
 import { stateNameOf } from './nodes.js';
-import { rolloutRow } from './rollouts.js';
 import { statusSummary } from './services.js';
 import { ago, labelOf } from './tones.js';
 
@@ -25,6 +26,8 @@ export interface Snapshot extends Sources {
   readonly totals: GetFleetTotalsResponse;
   /** Undefined if there are none. */
   readonly refusals: ListRefusalsResponse | undefined;
+  /** An error if the site does not publish its profiles. */
+  readonly changes?: Extra<ListChangesResponse>;
   readonly confirmedPerSecond: number;
   /** True if new nodes have appeared in the last few seconds. */
   readonly isGrowing: boolean;
@@ -40,7 +43,10 @@ export function overviewOf(snapshot: Snapshot, view: View, allowActions = true, 
   const { site, caller } = status;
   const isOperator = caller?.roles.includes('operator') ?? false;
   const health = listed(snapshot.health);
-  const running = listed(snapshot.rollouts)?.rollouts.filter(({ endedAt }) => endedAt === undefined);
+  const subjects = subjectsOf(
+    listed(snapshot.rollouts)?.rollouts ?? [],
+    listed(snapshot.changes)?.changes ?? [],
+  );
   return {
     site: printable(site),
     address: printable(address),
@@ -48,7 +54,7 @@ export function overviewOf(snapshot: Snapshot, view: View, allowActions = true, 
     hasNodeKeys: status.nodeKeys !== undefined,
     ...attentionView(snapshot, view),
     pendingMachines: listed(snapshot.pending)?.machines.length ?? 0,
-    runningRollouts: (running ?? []).map((rollout) => rolloutRow(rollout, view)),
+    inProgress: subjects.filter(isInProgress).map((subject) => changeRow(subject, view)),
     paused: status.pause?.byOperator ?? false,
     states: [...doneStates, ...activeStates, ...blockedStates].map(stateNameOf),
     progress: progressOf(snapshot, view),

@@ -25,7 +25,7 @@ import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import { formatClock } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import type { PlanGroup, PlanView, TonedText } from '../protocol.js';
-import { labelOf, severityTone, toned } from './tones.js';
+import { findingTone, labelOf, toned } from './tones.js';
 
 const limits = { groups: 50, nodes: 30, paths: 100 };
 const tones: Readonly<Record<string, TonedText['tone']>> = { added: 'good', removed: 'bad', refused: 'bad' };
@@ -85,7 +85,7 @@ export function planObstacle({ revisionChanged, profilesProblem }: Plan): string
 
 function findingGroup({ first, identities }: PlanFinding): PlanGroup {
   return {
-    result: { text: labelOf(printable(first.code)), tone: severityTone(first.severity) },
+    result: { text: labelOf(printable(first.code)), tone: findingTone(first) },
     count: identities.length,
     identities: identities.slice(0, limits.nodes).map((identity) => printable(identity)),
     profiles: [],

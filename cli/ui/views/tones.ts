@@ -1,5 +1,6 @@
 // Converts the CLI's styled text and fields for the page.
 
+import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import { severityStyle } from '../../presentation/describe/findings.js';
 import type { Field } from '../../presentation/text/fields.js';
 import { capitalise } from '../../presentation/text/sentence.js';
@@ -21,8 +22,25 @@ export function toned(styled: StyledText): TonedText {
   return { text: plainText(styled), tone: style === undefined ? 'neutral' : tones[style] };
 }
 
-export function severityTone(severity: string): Tone {
-  return toned({ text: '', style: severityStyle(severity) }).tone;
+/** The findings that make a node failing, although they are only warnings. The API sends no health with a finding. */
+const failingWarnings: ReadonlySet<string> = new Set([
+  'CLONE_RUNNING',
+  'PROVISIONING_FAILED',
+  'NODE_REFUSED',
+  'PROFILE_LOST',
+  'SECRET_MISSING',
+  'UPDATE_BLOCKED',
+  'UPDATE_FAILED',
+  'AGENT_FELL_BACK',
+  'RENEWAL_FAILED',
+  'SERVICE_NOT_STOPPED',
+  'SERVICE_UNVERIFIED',
+  'CREDENTIALS_EXPIRING',
+]);
+
+/** Gives a finding of a failing node the colour of that health. */
+export function findingTone({ code, severity }: Pick<Finding, 'code' | 'severity'>): Tone {
+  return failingWarnings.has(code) ? 'bad' : toned({ text: '', style: severityStyle(severity) }).tone;
 }
 
 /** Omits empty lines, and fields without lines. */

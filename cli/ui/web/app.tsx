@@ -10,28 +10,28 @@ import { Header } from './components/header.js';
 import { Icon } from './components/icon.js';
 import { type Connection, useLive } from './live.js';
 import { ChangePage } from './pages/change.js';
+import { ChangesPage } from './pages/changes.js';
 import { EventsPage, isLiveList } from './pages/events.js';
 import { IdentitiesPage } from './pages/identities.js';
 import { NodePage } from './pages/node.js';
 import { NodesPage } from './pages/nodes.js';
 import { OverviewPage } from './pages/overview.js';
 import { PlanPage } from './pages/plan.js';
-import { RolloutPage, RolloutsPage } from './pages/rollouts.js';
 import { ServicesPage } from './pages/services.js';
 import type { Prompt } from './prompts.js';
-import { href, type Route, useRoute } from './route.js';
+import { href, type Route, useDocumentTitle, useRoute } from './route.js';
 import { asSentence } from './text.js';
 import { useTheme } from './theme.js';
 
 const noticeMs = 8000;
-const titles: Record<PageName, string> = {
+/** The page of a change sets its own title, once it has loaded. */
+const titles: Record<PageName, string | undefined> = {
   overview: 'Overview',
   nodes: 'Nodes',
   node: 'Node',
   identities: 'Identities',
-  rollouts: 'Rollouts',
-  rollout: 'Rollout',
-  change: 'Change',
+  changes: 'Changes',
+  change: undefined,
   plan: 'Plan',
   events: 'Events',
   services: 'Services',
@@ -47,23 +47,21 @@ export function App(): JSX.Element {
   const { overview, connection } = live;
   const { page, query } = route;
   const id = query.get('id') ?? '';
-  const title = (page === 'node' && id) || titles[page];
+  const place = `${page} ${id}`;
   const isLive = connection.state === 'live';
   // The copy gives each dialog its own key. A close event can arrive after the next dialog has opened.
   const ask = (next: Prompt): void => setPrompt({ ...next });
   const onAction = isLive && overview?.caller.canOperate ? ask : undefined;
 
-  useEffect(() => {
-    document.title = [title, overview?.site, 'Slipway'].filter(Boolean).join(' · ');
-  }, [title, overview?.site]);
-  const shownTitle = useRef(title);
+  useDocumentTitle((page === 'node' && id) || titles[page], overview?.site);
+  const shownPlace = useRef(place);
   useEffect(() => {
     // Like a page load, a change of page moves the keyboard focus and the scroll position.
-    if (shownTitle.current === title) return;
-    shownTitle.current = title;
+    if (shownPlace.current === place) return;
+    shownPlace.current = place;
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
-  }, [title]);
+  }, [place]);
   useEffect(() => {
     if (notice === '') return;
     const timer = setTimeout(() => setNotice(''), noticeMs);
@@ -108,9 +106,8 @@ export function App(): JSX.Element {
           {page === 'identities' && (
             <IdentitiesPage query={query} hasNodeKeys={overview?.hasNodeKeys ?? true} onAction={onAction} />
           )}
-          {page === 'rollouts' && <RolloutsPage canPlan={onAction !== undefined} />}
-          {page === 'rollout' && <RolloutPage key={id} id={id} onAction={onAction} />}
-          {page === 'change' && <ChangePage key={id} id={id} />}
+          {page === 'changes' && <ChangesPage canPlan={onAction !== undefined} />}
+          {page === 'change' && <ChangePage key={id} id={id} site={overview?.site} onAction={onAction} />}
           {page === 'plan' && <PlanPage query={query} overview={overview} onAction={onAction} />}
           {page === 'events' && <EventsPage query={query} live={live} />}
           {page === 'services' && <ServicesPage members={overview?.members ?? []} onAction={onAction} />}

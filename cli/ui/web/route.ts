@@ -8,9 +8,16 @@ export interface Route {
   readonly query: URLSearchParams;
 }
 
+/** Keeps bookmarks of the pages of 0.6.0 working. */
+const aliases: ReadonlyMap<string, PageName> = new Map([
+  ['rollouts', 'changes'],
+  ['rollout', 'change'],
+]);
+
 function currentRoute(): Route {
-  const [, name, query] = /^#\/([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
-  return { page: pageNames.find((page) => page === name) ?? 'overview', query: new URLSearchParams(query) };
+  const [, name = '', query] = /^#\/([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
+  const page = pageNames.find((each) => each === name) ?? aliases.get(name) ?? 'overview';
+  return { page, query: new URLSearchParams(query) };
 }
 
 export function useRoute(): Route {
@@ -21,6 +28,13 @@ export function useRoute(): Route {
     return () => removeEventListener('hashchange', update);
   }, []);
   return route;
+}
+
+/** Names the page in the browser's tab, unless `title` is undefined. */
+export function useDocumentTitle(title: string | undefined, site: string | undefined): void {
+  useEffect(() => {
+    if (title !== undefined) document.title = [title, site, 'Slipway'].filter(Boolean).join(' · ');
+  }, [title, site]);
 }
 
 /** Returns the link to a page. Empty parameters are omitted. */

@@ -36,7 +36,7 @@ export function ActionDialog({ prompt, site, paused, onDone, onClose }: ActionDi
       const { message, rollout } = await perform({ ...prompt.request, ...Object.fromEntries(fields) });
       onDone(message);
       prompt.onDone?.();
-      if (rollout && dialog.current?.open) location.assign(href('rollout', { id: rollout }));
+      if (rollout && dialog.current?.open) location.assign(href('change', { id: rollout }));
       dialog.current?.close();
     } catch (cause) {
       const text = cause instanceof Error ? cause.message : String(cause);

@@ -94,10 +94,11 @@ const codeFacts: ReadonlySet<string> = new Set([
   'revision',
   'replaced',
   'commit',
-  'files',
+  'edited files',
   'on nodes',
   'boot',
-  'ID',
+  'change',
+  'rollout',
 ]);
 
 export function Facts({
@@ -123,6 +124,22 @@ export function Facts({
       ))}
       {children}
     </dl>
+  );
+}
+
+/** Renders nothing without facts. */
+export function FactsCard({
+  title,
+  facts,
+}: {
+  readonly title: string;
+  readonly facts: readonly Fact[];
+}): JSX.Element | null {
+  if (facts.length === 0) return null;
+  return (
+    <Card title={title}>
+      <Facts facts={facts} />
+    </Card>
   );
 }
 

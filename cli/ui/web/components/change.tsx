@@ -1,60 +1,88 @@
-// A change's summary in a list, and its card.
+// A list of changes, and the parts that it shares with the page of one.
 
 import type { JSX } from 'preact';
-import type { ChangeDetails, ChangeRow, Link } from '../../protocol.js';
+import type { ChangeRow } from '../../protocol.js';
 import { href } from '../route.js';
-import { Badge, Card, Facts } from './basics.js';
+import { Badge } from './basics.js';
 
-export function ChangeBadges({ change }: { readonly change: ChangeRow }): JSX.Element {
+interface ChangeProps {
+  readonly change: ChangeRow;
+}
+
+export function ChangeList({ changes }: { readonly changes: readonly ChangeRow[] }): JSX.Element {
+  return (
+    <ul class="items">
+      {changes.map((change) => (
+        <Item key={change.id} change={change} />
+      ))}
+    </ul>
+  );
+}
+
+function Item({ change }: ChangeProps): JSX.Element {
+  const { id, title, paths, neededUndo, totals, waiting } = change;
+  return (
+    <li class="change">
+      <div>
+        <ChangeLink id={id} title={title} />
+        <Byline change={change} />
+        {paths !== '' && <p class="muted code">{paths}</p>}
+        {neededUndo !== '' && <UndoCommand command={neededUndo} />}
+      </div>
+      <ChangeBadges change={change} />
+      {totals.length > 0 && (
+        <div class="change-progress">
+          <ChangeBar change={change} />
+          {[...totals, waiting].filter(Boolean).map((text) => (
+            <p key={text} class="muted">
+              {text}
+            </p>
+          ))}
+        </div>
+      )}
+    </li>
+  );
+}
+
+export function ChangeLink({ id, title }: Pick<ChangeRow, 'id' | 'title'>): JSX.Element {
+  return (
+    <a href={href('change', { id })}>
+      <bdi>{title}</bdi>
+    </a>
+  );
+}
+
+export function Byline({ change: { by, started } }: ChangeProps): JSX.Element {
+  return (
+    <p class="muted byline">
+      By <bdi>{by}</bdi>, {started}
+    </p>
+  );
+}
+
+export function ChangeBadges({ change }: ChangeProps): JSX.Element {
   return (
     <span class="labels">
       <Badge {...change.result} />
-      {change.isUndone && <Badge text="Undone" tone="warning" />}
+      {change.isUndone && <Badge text="Undone" tone="neutral" />}
     </span>
   );
 }
 
-export function ChangeSummary({ change }: { readonly change: ChangeRow }): JSX.Element {
+export function ChangeBar({ change: { percent, parts } }: ChangeProps): JSX.Element {
   return (
-    <>
-      {[...change.edits, ...change.notes].map((text) => (
-        <p key={text} class="muted">
-          {text}
-        </p>
+    <div class="progress" role="progressbar" aria-label="Nodes with a result" aria-valuenow={percent}>
+      {parts.map(({ tone, count }) => (
+        <span key={tone} class={tone === 'empty' ? 'remaining' : tone} style={{ flexGrow: count }} />
       ))}
-      {change.needsUndo && (
-        <p>
-          To undo it, run <code class="command">{change.undoCommand}</code>
-        </p>
-      )}
-    </>
+    </div>
   );
 }
 
-interface CardProps {
-  readonly change: ChangeDetails;
-  readonly links: readonly Link[];
-}
-
-export function ChangeCard({ change, links }: CardProps): JSX.Element {
+export function UndoCommand({ command }: { readonly command: string }): JSX.Element {
   return (
-    <Card title={change.title} aside={<ChangeBadges change={change} />}>
-      <Facts facts={change.facts} />
-      <div class="card-body change-notes">
-        {change.notes.map((note) => (
-          <p key={note}>{note}</p>
-        ))}
-        {change.undoCommand !== '' && (
-          <p>
-            To undo it and any later change, an admin runs <code class="command">{change.undoCommand}</code>
-          </p>
-        )}
-        {links.map(({ label, page, query }) => (
-          <a key={label} href={href(page, query)}>
-            {label}
-          </a>
-        ))}
-      </div>
-    </Card>
+    <p>
+      To undo it and any later change, run <code class="command">{command}</code>
+    </p>
   );
 }

@@ -26,6 +26,9 @@ interface ChartProps {
 const height = 168;
 const minPeriodSeconds = 60;
 const wholeSteps = [1, 10, 100, 1000, 10_000, 100_000].flatMap((power) => [power, 2 * power, 5 * power]);
+/** In seconds. uPlot's own steps jump from one minute to five, which can leave a narrow chart with one label. */
+const timeSteps = [10, 15, 20, 30, 60, 120, 180, 300, 600];
+const minuteClock = new Intl.DateTimeFormat('en-GB', { timeStyle: 'short' });
 const clock = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
 const compact = new Intl.NumberFormat('en', { notation: 'compact' });
 
@@ -100,9 +103,11 @@ function plotOptions(
       {
         ...axis,
         size: 26,
-        space: 84,
+        space: 64,
+        incrs: timeSteps,
         grid: { show: false },
-        values: (_, ticks) => ticks.map((seconds) => clock.format(seconds * 1000)),
+        values: (_, ticks, _axis, _space, step) =>
+          ticks.map((seconds) => (step < 60 ? clock : minuteClock).format(seconds * 1000)),
       },
       {
         ...axis,

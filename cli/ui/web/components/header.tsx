@@ -13,16 +13,15 @@ const links = [
   ['overview', 'Overview'],
   ['nodes', 'Nodes'],
   ['identities', 'Identities'],
-  ['rollouts', 'Rollouts'],
+  ['changes', 'Changes'],
   ['events', 'Events'],
   ['services', 'Services'],
 ] as const;
 
 const parents: Partial<Record<PageName, PageName>> = {
   node: 'nodes',
-  rollout: 'rollouts',
-  change: 'rollouts',
-  plan: 'rollouts',
+  change: 'changes',
+  plan: 'changes',
 };
 
 const connectionLabels: Record<Connection['state'], readonly [string, Tone]> = {
@@ -48,20 +47,25 @@ export function Header({ page, live, theme, onToggleTheme, onAction }: HeaderPro
   const counts: Partial<Record<PageName, number>> = overview
     ? { overview: overview.attention.length, identities: overview.pendingMachines }
     : {};
+  const hasFailure = overview?.attention.some((item) => item.tone === 'bad');
   const themeLabel = `Switch to the ${theme === 'dark' ? 'light' : 'dark'} theme`;
   return (
     <header class="top">
       <div class="top-content">
         <a class="brand" href={href('overview')}>
           <img src="icon.svg" alt="" width="26" height="26" />
-          Slipway
+          <span class="label">Slipway</span>
           {overview !== undefined && <span class="site">{overview.site}</span>}
         </a>
         <nav aria-label="Main">
           {links.map(([name, text]) => (
             <a key={name} href={href(name)} aria-current={name === current ? 'page' : undefined}>
               {text}
-              {Boolean(counts[name]) && <span class="badge warning">{counts[name]}</span>}
+              {Boolean(counts[name]) && (
+                <span class={name === 'overview' && hasFailure ? 'badge bad' : 'badge warning'}>
+                  {counts[name]}
+                </span>
+              )}
             </a>
           ))}
         </nav>
@@ -83,7 +87,7 @@ export function Header({ page, live, theme, onToggleTheme, onAction }: HeaderPro
               onClick={() => onAction(overview?.paused ? resumePrompt : pausePrompt)}
             >
               <Icon name={overview?.paused ? 'play' : 'pause'} />
-              {overview?.paused ? 'Resume' : 'Pause'}
+              <span class="label">{overview?.paused ? 'Resume' : 'Pause'}</span>
             </button>
           )}
           <button

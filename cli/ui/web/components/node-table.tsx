@@ -54,7 +54,7 @@ export const columns: readonly Column[] = [
     has: (row) => row.profile !== '',
     cell: (row) => row.profile,
   },
-  { title: 'Changed', sort: 'changed', classes: 'changed muted', cell: (row) => row.changed },
+  { title: 'Changed', sort: 'changed', classes: 'changed muted medium', cell: (row) => row.changed },
   {
     title: 'Expires',
     sort: 'expires',
@@ -144,7 +144,7 @@ export function NodeTable({ rows, query, isSelected, onSelect }: NodeTableProps)
             </td>
             {shown.map(({ title, classes, cell }) => (
               <td key={title} class={classes}>
-                {cell(row)}
+                <div>{cell(row)}</div>
               </td>
             ))}
           </tr>

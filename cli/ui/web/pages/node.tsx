@@ -1,13 +1,31 @@
 // The page of one node: the answer of `slipway why`, its key and configuration, its runs, and operators' actions.
 
 import type { JSX } from 'preact';
-import type { Fact, NodeDetails } from '../../protocol.js';
+import type { NodeAction, NodeDetails } from '../../protocol.js';
 import { apiUrl, useResource } from '../api.js';
-import { Badge, Card, Empty, Facts, HealthBadge, Labels, Pending, StateBadge } from '../components/basics.js';
+import {
+  Badge,
+  Card,
+  Empty,
+  Facts,
+  FactsCard,
+  HealthBadge,
+  Labels,
+  Pending,
+  StateBadge,
+} from '../components/basics.js';
 import { Run } from '../components/run-timeline.js';
 import { nodePrompt, type OnAction } from '../prompts.js';
 import { href } from '../route.js';
 import { asSentence } from '../text.js';
+
+const buttonClasses: Readonly<Record<NodeAction, string>> = {
+  retry: 'button primary',
+  update: 'button primary',
+  reprovision: 'button',
+  retire: 'button destructive',
+  forget: 'button destructive',
+};
 
 export function NodePage({
   identity,
@@ -40,7 +58,7 @@ export function NodePage({
                 <button
                   key={action}
                   type="button"
-                  class={action === 'retry' || action === 'update' ? 'button primary' : 'button'}
+                  class={buttonClasses[action]}
                   onClick={() => onAction(nodePrompt(action, node.identity))}
                 >
                   {nodePrompt(action, node.identity).label}
@@ -100,7 +118,7 @@ function Why({ node: { health, explanation } }: { readonly node: NodeDetails }):
         <p key={text}>{text}</p>
       ))}
       {otherProblems.map((text) => (
-        <p key={text} class="toned warning">
+        <p key={text} class={health?.key === 'failing' ? 'toned bad' : 'toned warning'}>
           {text}
         </p>
       ))}
@@ -123,21 +141,6 @@ function Details({ node }: { readonly node: NodeDetails }): JSX.Element {
         </Card>
       </div>
     </details>
-  );
-}
-
-function FactsCard({
-  title,
-  facts,
-}: {
-  readonly title: string;
-  readonly facts: readonly Fact[];
-}): JSX.Element | null {
-  if (facts.length === 0) return null;
-  return (
-    <Card title={title}>
-      <Facts facts={facts} />
-    </Card>
   );
 }
 

@@ -143,7 +143,7 @@ export function NodesPage({ query, overview, onAction, onNotice }: NodesPageProp
                   </button>
                 ))}
             {ask && (
-              <button type="button" class="button" onClick={() => ask(retirePrompt(selection))}>
+              <button type="button" class="button destructive" onClick={() => ask(retirePrompt(selection))}>
                 Retire
               </button>
             )}

@@ -4,10 +4,10 @@ import type { JSX } from 'preact';
 import type { Overview } from '../../protocol.js';
 import { Attention } from '../components/attention.js';
 import { Card, Empty, Facts, Pending } from '../components/basics.js';
+import { ChangeList } from '../components/change.js';
 import { Chart, type Series } from '../components/chart.js';
 import { Expiries, HealthByProfile, HealthSummary } from '../components/fleet-health.js';
 import { Members } from '../components/members.js';
-import { RolloutList } from '../components/rollout-progress.js';
 import type { Live } from '../live.js';
 import { href } from '../route.js';
 import { formatNumber } from '../text.js';
@@ -37,9 +37,9 @@ export function OverviewPage({ live, theme }: { readonly live: Live; readonly th
       <h1 class="visually-hidden">Overview</h1>
       <Attention overview={overview} />
       <Fleet overview={overview} />
-      {overview.runningRollouts.length > 0 && (
-        <Card title="Rollouts in progress">
-          <RolloutList items={overview.runningRollouts.map((rollout) => ({ rollout, change: null }))} />
+      {overview.inProgress.length > 0 && (
+        <Card title="Changes in progress">
+          <ChangeList changes={overview.inProgress} />
         </Card>
       )}
       <div class="columns">

@@ -31,7 +31,7 @@ export function PlanPage({ query, overview, onAction }: PlanPageProps): JSX.Elem
     <>
       <div class="title">
         <h1>
-          <a href={href('rollouts')}>Rollouts</a> <span class="muted">/</span> Plan
+          <a href={href('changes')}>Changes</a> <span class="muted">/</span> Plan
         </h1>
         <div class="buttons">
           <button type="button" class="button" disabled={!hasEnded} onClick={() => setRun(newRun())}>

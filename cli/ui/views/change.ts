@@ -1,0 +1,134 @@
+// Builds the page of one change, or of a rollout without a change.
+
+import { type Change, LeftOutCounts } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { type Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { shortChange } from '../../../shared/model/change-id.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { counted } from '../../../shared/text.js';
+import { failedProfile, failedProfileAdvice } from '../../presentation/describe/attention.js';
+import { changeTitle, undoCaution, undoChangeCommand } from '../../presentation/describe/changes.js';
+import { shortCommit } from '../../presentation/describe/revisions.js';
+import { stopCause } from '../../presentation/describe/rollouts.js';
+import { joinLines } from '../../presentation/text/multiline.js';
+import { capitalise, sentence } from '../../presentation/text/sentence.js';
+import { formatTime } from '../../presentation/text/time.js';
+import type { View } from '../../presentation/text/view.js';
+import type { ChangeDetails, Fact } from '../protocol.js';
+import { changeRow, type Subject } from './changes.js';
+import { failuresOf, nodeGroups, type ShownResults, skippedOf } from './node-results.js';
+import { factsOf } from './tones.js';
+
+/** @param others the site's changes, if the subject is an undo */
+export function changeDetails(
+  subject: Subject,
+  shown: ShownResults,
+  others: readonly Change[],
+  view: View,
+): ChangeDetails {
+  const { change, rollout } = subject;
+  return {
+    ...changeRow(subject, view),
+    rollout: rollout?.id ?? '',
+    next: rollout ? nextStep(rollout, change) : 'none',
+    notes: notesOf(subject),
+    undoneBy: change?.undoneBy ?? '',
+    undoCommand: change && canUndo(change) ? undoChangeCommand(change.id) : '',
+    withdrawn: change?.undoes ? withdrawnBy(change, others) : [],
+    edits: change ? editsOf(change) : [],
+    failures: failuresOf(subject, shown),
+    groups: nodeGroups(subject, shown, view),
+    skipped: skippedOf(subject, shown),
+    leftOut: leftOutOf(change, shown),
+    facts: detailsOf(subject, view),
+  };
+}
+
+function notesOf({ change, rollout }: Subject): string[] {
+  const isStopping = rollout?.endedAt === undefined;
+  return [
+    rollout?.stopReason && `The rollout ${isStopping ? 'is stopping' : 'stopped'}. ${stopCause(rollout)}`,
+    change && capitalise(joinLines(change.stopMessage)),
+    change?.rollout && !rollout && 'The results of its nodes are no longer stored',
+    change?.undoDeclined && `It was not undone automatically: ${joinLines(change.undoDeclined)}`,
+    change?.undoRevision ? failedProfile.title : servedFailureOf(rollout),
+    undoCaution(change?.undoFailedOn),
+  ].flatMap((note) => (note ? sentence(note.trimEnd()) : []));
+}
+
+function servedFailureOf(rollout: Rollout | undefined): string {
+  return rollout?.servesFailedProfile ? `${failedProfile.title} ${failedProfileAdvice(rollout)}` : '';
+}
+
+function nextStep(rollout: Rollout, change: Change | undefined): ChangeDetails['next'] {
+  const { state, stopReason, untouched, absent, catchUpUntil, canResume } = rollout;
+  if (state === RolloutState.RUNNING) return 'stop';
+  if (state !== RolloutState.STOPPED) return catchUpUntil ? 'cancel' : 'none';
+  if (change?.undoneBy) return 'none';
+  if (stopReason === 'PROFILES_CHANGED') return 'plan';
+  if (untouched === 0 && !absent) return 'none';
+  return canResume === false ? 'plan' : 'resume';
+}
+
+/** Only the provisioner knows whether an earlier revision helps a failed change. An undo's own undo is never offered. */
+function canUndo({ undoRevision, result, published, previousRevision, undoes, undoneBy }: Change): boolean {
+  if (undoRevision !== '') return true;
+  if (result === ChangeResult.FAILED || undoes !== '' || undoneBy !== '') return false;
+  return published && previousRevision !== '';
+}
+
+/** An undo also withdraws the changes after the one that it names, which may no longer be stored. */
+function withdrawnBy(undo: Change, changes: readonly Change[]): ChangeDetails['withdrawn'] {
+  const later = changes.filter(({ id, undoneBy }) => undoneBy === undo.id && id !== undo.undoes);
+  const named = changes.find(({ id }) => id === undo.undoes) ?? { id: undo.undoes };
+  return [...later, named].map((change) => ({ id: change.id, title: changeTitle(change) }));
+}
+
+function editsOf({ paths, pathCount, files, fileCount }: Change): Fact[] {
+  return factsOf([
+    ['on nodes', listOf(paths, pathCount)],
+    ['edited files', listOf(files, fileCount)],
+  ]);
+}
+
+function listOf(first: readonly string[], total: number): string[] {
+  const more = total > first.length ? [`and ${(total - first.length).toLocaleString('en')} more`] : [];
+  return [...first.map((name) => printable(name)), ...more];
+}
+
+function leftOutOf(change: Change | undefined, shown: ShownResults): ChangeDetails['leftOut'] {
+  const counts = change?.leftOut ?? LeftOutCounts.create();
+  const reasons = Object.entries({
+    'Not in the review, and still outdated': counts.unreviewed ?? 0,
+    Unchanged: counts.unchanged - counts.modified + shown.unchanged,
+    'Unchanged except for local edits': counts.modified,
+    'Served by the helper': counts.helper ?? 0,
+    Frozen: counts.frozen,
+    'Outside the scope': change?.outOfScope ?? 0,
+    'Without a confirmed configuration': counts.unconfirmed,
+    'Without a matching profile': counts.profileLost,
+    'Missing a secret': counts.secretMissing,
+    'Refused by the site': counts.refused,
+  });
+  return reasons
+    .filter(([, nodes]) => nodes > 0)
+    .map(([reason, nodes]) => ({ reason, nodes: counted(nodes, 'node') }));
+}
+
+function detailsOf({ change, rollout }: Subject, view: View): Fact[] {
+  const { startedAt, revision } = change ?? rollout;
+  return factsOf([
+    ['started', formatTime(startedAt, view)],
+    ['ended', change?.active ? '' : formatTime(rollout?.endedAt, view)],
+    ['resumed by', printable(rollout?.resumedBy ?? '')],
+    ['nodes at once', rollout ? String(rollout.batchSize) : ''],
+    ['stops after', rollout ? counted(rollout.maxFailures, 'failure') : ''],
+    ['on failure', change?.undoOnFailure ? 'undo automatically' : ''],
+    ['change', printable(shortChange(change?.id ?? rollout?.change ?? ''))],
+    ['commit', printable(shortCommit(change?.commit ?? ''))],
+    ['revision', printable(shortRevision(revision))],
+    ['replaced', change?.published ? printable(shortRevision(change.previousRevision)) : ''],
+    ['rollout', printable(rollout?.id ?? '')],
+  ]);
+}
