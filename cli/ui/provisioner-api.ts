@@ -2,7 +2,6 @@
 
 import type { Method } from '../../client/transport.js';
 import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/refusals.js';
-import { ChangeServiceService } from '../../shared/gen/slipway/provisioner/v1/changes.js';
 import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { IdentityServiceService } from '../../shared/gen/slipway/provisioner/v1/identity.js';
@@ -11,6 +10,7 @@ import { PlanServiceService } from '../../shared/gen/slipway/provisioner/v1/plan
 import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
+import { listChanges, resolveId } from '../connection/changes.js';
 import { type Connection, withProvisioner } from '../connection/connect.js';
 import { extraTimeoutMs } from '../connection/extra.js';
 import type { ConnectionOptions, Target } from '../connection/options.js';
@@ -64,8 +64,8 @@ function apiOf(connection: Connection<ProvisionerServiceService>) {
     listRollouts: rpc(RolloutServiceService.listRollouts),
     stopRollout: rpc(RolloutServiceService.stopRollout),
     resumeRollout: rpc(RolloutServiceService.resumeRollout),
-    getChange: rpc(ChangeServiceService.getChange),
-    listChanges: rpc(ChangeServiceService.listChanges),
+    resolveId: (id: string) => resolveId(connection, id),
+    listChanges: (timeoutMs?: number) => listChanges(connection, timeoutMs),
     testWebhook: rpc(WebhookServiceService.testWebhook, nodeTimeoutMs),
     listRefusals: rpc(RefusalServiceService.listRefusals),
     listWebhooks: rpc(WebhookServiceService.listWebhooks, extraTimeoutMs),

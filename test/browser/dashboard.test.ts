@@ -76,6 +76,7 @@ test('finds a failed node and its reason, retries it, and reprovisions it', asyn
   await expectText(attention).toMatch(
     /1 node failed to be provisioned.* the helper exited with an error.*no rack for/,
   );
+  expect(await attention.getByRole('listitem').getAttribute('class')).toBe('bad');
   await attention.getByRole('link', { name: 'View nodes' }).click();
   await names(page).toEqual([third]);
   expect(await page.getByLabel('Reason').inputValue()).toBe('HELPER_EXIT');
@@ -225,6 +226,7 @@ test('offers a viewer no actions, and fits every page on a narrow screen in the 
 
   await navigate(page, 'Nodes');
   await names(page).toHaveLength(4);
+  await expectText(page.locator('td.detail')).toMatch(/^ *Could not be provisioned, [^A-Z]*$/);
   await button(page, 'More filters').click();
   await page.getByLabel('Exclude', { exact: true }).waitFor();
   expect(await page.getByLabel('Data', { exact: true }).count()).toBe(0);

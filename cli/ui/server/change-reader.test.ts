@@ -12,6 +12,7 @@ import {
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { fromNoon, plainView } from '../../../test/support/views.js';
 import { CommandError } from '../../command-error.js';
+import { listChanges, type Resolved } from '../../connection/changes.js';
 import { ChangeReader } from './change-reader.js';
 
 type Api = ConstructorParameters<typeof ChangeReader>[0];
@@ -20,25 +21,17 @@ type Fields = Parameters<typeof Change.fromPartial>[0];
 const rolloutId = '01900000-0000-7000-8000-000000000001';
 const update = { id: rolloutId, operation: RolloutOperation.UPDATE, state: RolloutState.FINISHED };
 
-const failing = (code: status, reason: string) => () =>
-  Promise.reject(new CommandError('refused', { cause: new RpcError(code, 'refused', { reason }) }));
 const entry = (identity: string, result: RolloutResult, reason = '') =>
   RolloutEntry.fromPartial({ node: { identity, result, reason } });
 
-/** Like a provisioner of 0.6.0, it does not find a change by the ID of its rollout. */
 function apiOf(changes: Change[], rollouts: Rollout[] = [], entries: RolloutEntry[] = []): Api {
+  const [change] = changes;
+  const rollout = () => rollouts[0] && { ...rollouts[0], entries: entries.length };
   return {
     listChanges: async () => ({ changes }),
     listRollouts: async () => ({ rollouts }),
-    getChange: async ({ id }) => {
-      const change = changes.find((each) => each.id.startsWith(id));
-      return change ? { change } : failing(status.NOT_FOUND, 'CHANGE_NOT_FOUND')();
-    },
-    getRollout: async ({ id, offset }) => {
-      const rollout = rollouts.find((each) => each.id === id);
-      if (rollout === undefined) return failing(status.NOT_FOUND, 'ROLLOUT_NOT_FOUND')();
-      return { rollout, entries: entries.slice(offset) };
-    },
+    resolveId: async () => ({ change, rollout: rollout() }) as Resolved,
+    getRollout: async ({ offset }) => ({ rollout: rollout(), entries: entries.slice(offset, offset + 3) }),
   };
 }
 
@@ -77,30 +70,28 @@ test('lists each change with its rollout or alone, and the other rollouts, newes
   ]);
 });
 
+function refusingChanges(code: status, reason: string): Api {
+  const error = new CommandError('refused', { cause: new RpcError(code, 'refused', { reason }) });
+  const call = () => Promise.reject(error);
+  return { ...apiOf([], [Rollout.create(update)]), listChanges: () => listChanges({ call }) };
+}
+
 test.each([
   [status.UNIMPLEMENTED, ''],
   [status.FAILED_PRECONDITION, 'PUBLISHING_OFF'],
-])('shows only the rollouts if the site has no changes (%i %s)', async (code, reason) => {
-  const refuse = failing(code, reason);
-  const api = { ...apiOf([], [Rollout.create(update)]), listChanges: refuse, getChange: refuse };
-  expect(await list(api)).toMatchObject([{ id: rolloutId }]);
-  expect(await read(api, rolloutId)).toMatchObject({ id: rolloutId });
-  await expect(read(api, 'abcd')).rejects.toMatchObject({ status: 404 });
+])('lists only the rollouts if the site has no changes (%i %s)', async (code, reason) => {
+  expect(await list(refusingChanges(code, reason))).toMatchObject([{ id: rolloutId }]);
 });
 
 test('does not mistake an outage for a site without changes', async () => {
-  const refuse = failing(status.UNAVAILABLE, 'STORE_UNAVAILABLE');
-  const api = { ...apiOf([]), listChanges: refuse, getChange: refuse };
-  await expect(list(api)).rejects.toThrow(CommandError);
-  await expect(read(api, 'abcd')).rejects.toThrow(CommandError);
+  await expect(list(refusingChanges(status.UNAVAILABLE, 'STORE_UNAVAILABLE'))).rejects.toThrow(CommandError);
 });
 
-test('shows the same page for the IDs of a change and of its rollout', async () => {
-  const change = Change.create({ id: 'aaaabbbb-1', title: 'Add a role', rollout: rolloutId });
-  const api = apiOf([change], [Rollout.create({ ...update, change: change.id })]);
-  const page = await read(api, 'aaaa');
-  expect(page).toMatchObject({ id: change.id, title: 'Add a role', rollout: rolloutId });
-  expect(await read(api, rolloutId)).toEqual(page);
+test("does not give a change's title to a later rollout that continues it", async () => {
+  const change = Change.create({ id: 'aaaabbbb-1', title: 'Add a role', rollout: 'earlier' });
+  const api = apiOf([change], [Rollout.create({ ...update, nodes: 2, change: change.id })]);
+  expect(await list(api)).toMatchObject([{ title: 'Add a role' }, { title: 'Update of 2 nodes' }]);
+  expect(await read(api, rolloutId)).toMatchObject({ title: 'Update of 2 nodes', rollout: rolloutId });
 });
 
 test('shows a rollout whose change is no longer stored, and the reverse', async () => {

@@ -49,7 +49,7 @@ export class Poller {
   #timer: Timer | undefined;
   #stopped = false;
   #growingUntil = 0;
-  #lists: Pick<Snapshot, keyof Lists | 'changes'> = {};
+  #lists: Lists = {};
   #listsDueAt = 0;
   #hasHistory = false;
   /** True until the first page's lists have been read. Those from before it opened can have any age. */
@@ -155,7 +155,7 @@ export class Poller {
       extra(this.#api.getFleetHealth({ filter: undefined }, extraTimeoutMs)),
       extra(this.#api.listPendingMachines({}, extraTimeoutMs)),
       extra(this.#api.listRollouts({}, extraTimeoutMs)),
-      extra(this.#api.listChanges({}, extraTimeoutMs)),
+      extra(this.#api.listChanges(extraTimeoutMs)),
     ]);
     this.#lists = { health, pending, rollouts, changes };
   }

@@ -48,7 +48,8 @@ function linkOf({ topic, code, reason }: Entry): Banner['link'] {
   // The filter by reason applies only to provisioning.
   const query = { finding: code, ...(code === 'PROVISIONING_FAILED' && reason && { reason }) };
   if (topic === 'NODES') return { label: 'View nodes', page: 'nodes', query };
-  if (topic === 'ROLLOUT') return { label: 'View change', page: 'change', query: { id: code } };
+  if (topic === 'ROLLOUT' || topic === 'CHANGE')
+    return { label: 'View change', page: 'change', query: { id: code } };
   if (topic === 'MACHINES' || code === 'ENROLMENT_CLOSED') return { label: 'Review', page: 'identities' };
   return code === 'PAUSED' ? undefined : { label: 'How to fix it', page: 'services' };
 }

@@ -1,7 +1,6 @@
 // Builds the overview from the provisioner's status, the fleet's health and totals, and the recent refusals.
 
 import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
-import type { ListChangesResponse } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
@@ -9,7 +8,7 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { retired } from '../../presentation/describe/failures.js';
 import { problemOf } from '../../presentation/status/cluster.js';
-import { type Extra, listed } from '../../presentation/status/extras.js';
+import { listed } from '../../presentation/status/extras.js';
 import { enumName } from '../../presentation/text/enum-name.js';
 import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import { formatClock, formatSpan } from '../../presentation/text/time.js';
@@ -26,8 +25,6 @@ export interface Snapshot extends Sources {
   readonly totals: GetFleetTotalsResponse;
   /** Undefined if there are none. */
   readonly refusals: ListRefusalsResponse | undefined;
-  /** An error if the site does not publish its profiles. */
-  readonly changes?: Extra<ListChangesResponse>;
   readonly confirmedPerSecond: number;
   /** True if new nodes have appeared in the last few seconds. */
   readonly isGrowing: boolean;
