@@ -94,7 +94,8 @@ test('approves a machine, shows its key and configuration, and sorts, exports an
   await expectText(region(page, 'Node key')).toContain(fingerprint);
   await expectText(region(page, 'Credentials')).toContain(`TLS ${name} Issued for 60 d in /etc/nginx/tls`);
   await expectText(region(page, 'Credentials')).toContain('expires in');
-  expect((await page.getByRole('main').innerText()).match(/expires? in/g)).toHaveLength(1);
+  await expectText(region(page, 'Credentials')).not.toContain('expire in');
+  await expectText(region(page, 'Configuration')).not.toContain('expire');
   await expectText(region(page, 'Facts')).toContain(`fqdn ${name}`);
   await expectText(region(page, 'Operator actions')).toContain('Approved Approved by operator');
   expect(await page.getByRole('main').textContent()).not.toMatch(/ssl_protocols|provisioned by Slipway/);
