@@ -43,8 +43,10 @@ it('continues a rollout after a restart, and lets an operator stop and resume it
   const stopped = await run('rollout', 'stop', id);
   expect(stopped.out).toContain('3 nodes: 1 restarted, 1 unfinished, 1 untouched');
   expect(stopped.out).toContain(`  slipway rollout resume ${id}\n`);
-  expect((await run('rollout')).out).toMatch(new RegExp(`^${id} +restart +stopped .* 127.0.0.1 `, 'm'));
-  expect(JSON.parse((await run('rollout', 'show', id, '--json')).out)).toMatchObject({
+  expect((await run('rollout')).out).toMatch(
+    new RegExp(`^${id.slice(0, 13)} +Restart of 3 nodes +127.0.0.1 .* incomplete$`, 'm'),
+  );
+  expect(JSON.parse((await run('rollout', 'show', id.slice(0, 13), '--json')).out)).toMatchObject({
     state: 'STOPPED',
     results: [{ result: 'SUCCEEDED' }, { result: 'UNFINISHED' }],
     untouched: ['n3'],
