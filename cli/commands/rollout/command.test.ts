@@ -135,7 +135,7 @@ describe('a change without a rollout', () => {
     const { run } = setUp([bad, good]);
     const { out, code } = await run('show', 'badc0de0', '--follow');
     expect(out).toMatch(
-      /web-1 failed: ACTIVATION_FAILED: exit 1\n.*"slipway apply --undo badc0de0".*Result: failed/s,
+      /web-1 failed: ACTIVATION_FAILED\n {2}exit 1\n.*slipway apply --undo badc0de0 .*Result: failed/s,
     );
     expect(code).toBe(1);
     expect(JSON.parse((await run('show', 'badc0de0', '--json')).out)).toMatchObject({

@@ -1,7 +1,7 @@
 // The `slipway rollout` commands: list, show, stop and resume.
 
-import { setTimeout } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { ChangeApi } from '../../../client/change-api.js';
 import {
   type Change,
   ChangeServiceService as changes,
@@ -12,6 +12,7 @@ import {
   Rollout,
   RolloutServiceService as rollouts,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { shortChange } from '../../../shared/model/change-id.js';
 import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
 import { listChanges, type Resolved, resolveId } from '../../connection/changes.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
@@ -26,7 +27,6 @@ import {
   type EndFlags,
   type FollowOptions,
   interruptOf,
-  pollIntervalMs,
   printDetached,
   showProgress,
   showSummary,
@@ -44,6 +44,9 @@ interface Options extends ConnectionOptions, EndFlags {
 }
 
 type Action = (call: Call, id: string, options: Options, terminal: Terminal) => Promise<void>;
+
+/** The provisioner may restart while the command waits for a change. */
+const maxOutageMs = 600_000;
 
 const verboseHelp = 'also show the IDs of revisions, commits and rollouts';
 const idHelp = '\nID is that of a change, a rollout, a revision or a commit. Its beginning is enough.';
@@ -128,37 +131,33 @@ async function report(
   terminal: Terminal,
 ): Promise<Resolved> {
   const { write, view } = textOutput(terminal, options.json === true);
-  const started = first.rollout || options.once ? first : await untilRollout(call, first.change);
-  let ended: Resolved;
+  const until = async (change: Change, isDone: (change: Change) => boolean) => {
+    if (options.once) return change;
+    const { interrupt } = options;
+    return await new ChangeApi(call).until(change.id, isDone, {
+      maxOutageMs,
+      ...(interrupt && { interrupt }),
+    });
+  };
+  let item = first;
+  if (item.rollout === undefined && item.change.active) {
+    await until(item.change, ({ active, rollout }) => !active || rollout !== '');
+    item = await resolveId({ call }, item.change.id);
+  }
   let document: object;
-  if (started.rollout === undefined) {
-    ended = started;
-    document = documentWithoutRollout(started.change);
-  } else {
-    const progress = await showProgress(call, started.rollout, options, terminal);
-    const waits = ({ active }: Change) => active && !options.once && !options.interrupt?.aborted;
-    const change = started.change && (await pollChange(call, started.change, waits));
+  if (item.rollout === undefined) document = documentWithoutRollout(item.change);
+  else {
+    const adviceId = item.change?.rollout === item.rollout.id ? shortChange(item.change.id) : item.rollout.id;
+    const named = { ...options, adviceId };
+    const progress = await showProgress(call, item.rollout, named, terminal);
+    const change = item.change && (await until(item.change, ({ active }) => !active));
     const decision = { isUndone: Boolean(change?.undoneBy), undoDeclined: change?.undoDeclined ?? '' };
-    ended = { rollout: progress.rollout, change };
-    document = await showSummary(call, progress, options, decision);
+    item = { rollout: progress.rollout, change };
+    document = await showSummary(call, progress, named, decision);
   }
-  write(`${resultLines(ended, view).join('\n')}\n`);
-  if (options.json) terminal.out(jsonDocument({ ...document, ...changeProperties(ended.change) }));
-  return ended;
-}
-
-/** Waits until the change has a rollout, or has ended without one. */
-async function untilRollout(call: Call, first: Change): Promise<Resolved> {
-  const change = await pollChange(call, first, ({ active, rollout }) => active && rollout === '');
-  return await resolveId({ call }, change.id);
-}
-
-async function pollChange(call: Call, first: Change, waits: (change: Change) => boolean): Promise<Change> {
-  for (;;) {
-    const { change = first } = await call(changes.getChange, { id: first.id });
-    if (!waits(change)) return change;
-    await setTimeout(pollIntervalMs);
-  }
+  write(`${resultLines(item, options.connection, view).join('\n')}\n`);
+  if (options.json) terminal.out(jsonDocument({ ...document, ...changeProperties(item.change) }));
+  return item;
 }
 
 function documentWithoutRollout({ stopMessage: stopped }: Change): object {
@@ -175,11 +174,11 @@ function changeProperties(change: Change | undefined): object {
 function checkResult({ rollout, change }: Resolved, flags: EndFlags): void {
   if (rollout !== undefined) checkEnd(rollout, flags);
   if (change === undefined) return;
-  const { failed = 0, unfinished = 0 } = change.machines ?? {};
-  const hasFailed = failed > 0 || change.result === ChangeResult.FAILED;
-  // A rollout that exists has explained an incomplete result above.
-  const isIncomplete = !rollout && change.result === ChangeResult.INCOMPLETE;
-  const isExcused = flags.allowAbsent && unfinished > 0 && change.stopReason === '';
-  if (hasFailed || ((isIncomplete || unfinished > 0) && !isExcused))
-    throw new SilentExitError(exitCodes.failed);
+  const { result, stopReason, machines, leftOut } = change;
+  const failure = new SilentExitError(exitCodes.failed);
+  if (result === ChangeResult.FAILED || machines?.failed || leftOut?.unreviewed) throw failure;
+  if (machines?.unfinished && !flags.allowAbsent) throw failure;
+  if (rollout !== undefined) return;
+  // Once its rollout has been deleted, only the change's result is known.
+  if (stopReason !== '' || (change.rollout !== '' && result === ChangeResult.INCOMPLETE)) throw failure;
 }

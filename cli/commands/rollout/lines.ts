@@ -6,7 +6,8 @@ import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollout
 import { shortChange } from '../../../shared/model/change-id.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import type { Resolved } from '../../connection/changes.js';
-import { changeEffects, failedChangeAdvice, failedProfile } from '../../presentation/describe/attention.js';
+import type { ConnectionOptions } from '../../connection/options.js';
+import { changeEffects, failedProfile } from '../../presentation/describe/attention.js';
 import {
   changeAuthor,
   changeIds,
@@ -14,13 +15,14 @@ import {
   styledChangeResult,
 } from '../../presentation/describe/changes.js';
 import { rolloutResult, rolloutTitle, totalsOf } from '../../presentation/describe/rollouts.js';
-import { joinLines } from '../../presentation/text/multiline.js';
+import { joinLines, printableLines } from '../../presentation/text/multiline.js';
 import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import { colourise } from '../../presentation/text/style.js';
 import { type Column, tableWithNotes } from '../../presentation/text/table.js';
 import { formatAge, formatClock } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
 import { indented, wrap } from '../../presentation/text/wrap.js';
+import { undoCommand, undoLines } from '../../rollout/report.js';
 
 const columns: readonly Column[] = [
   { title: 'ID', noTruncate: true },
@@ -88,26 +90,40 @@ export function headingLines(item: Resolved, view: View, verbose = false): strin
 }
 
 /** Returns what a change has done besides its rollout, and the result. */
-export function resultLines(item: Resolved, view: View): string[] {
+export function resultLines(item: Resolved, connection: ConnectionOptions, view: View): string[] {
   const result = colourise(styledChangeResult(resultOf(item)), view);
-  return [...(item.change ? changeLines(item.change, item.rollout, view) : []), `Result: ${result}`];
+  return [
+    ...(item.change ? changeLines(item.change, item.rollout, connection, view) : []),
+    `Result: ${result}`,
+  ];
 }
 
-function changeLines(change: Change, rollout: Rollout | undefined, view: View): string[] {
-  const { machines, stopMessage, undoDeclined, undoRevision } = change;
-  const failures = (machines?.failures ?? []).map(
-    ({ identity, reason, message }) => `${printable(`${identity} failed: ${reason}`)}: ${joinLines(message)}`,
-  );
-  // The report of a rollout that has failed itself has this advice.
-  const needsAdvice = undoRevision !== '' && !rollout?.servesFailedProfile;
+function changeLines(
+  change: Change,
+  rollout: Rollout | undefined,
+  connection: ConnectionOptions,
+  view: View,
+): string[] {
+  const { id, machines, stopMessage, undoRevision, undoFailedOn } = change;
+  const failures = (machines?.failures ?? []).flatMap(({ identity, reason, message }) => [
+    ...wrap(printable(`${identity} failed: ${reason}`), view.columns),
+    ...printableLines(message).flatMap((line) => indented(line, 2, view.columns)),
+  ]);
+  // A rollout's summary has its own advice, and says why an undo was declined.
+  const needsAdvice = undoRevision !== '' && !rollout?.undoRevision;
+  const undo = needsAdvice ? undoCommand({ undoChange: id }, connection) : undefined;
+  const undoDeclined = rollout ? undefined : change.undoDeclined;
   const paragraphs = [
     ...changeEffects(change),
     stopMessage && failures.length === 0 ? `Stopped: ${joinLines(stopMessage)}` : '',
     undoneNote(change),
-    undoDeclined && !rollout ? sentence(`It was not undone automatically: ${joinLines(undoDeclined)}`) : '',
-    needsAdvice ? sentence(`${failedProfile.title} ${failedChangeAdvice(change)}`) : '',
+    needsAdvice ? failedProfile.title : '',
   ];
-  return [...failures, ...paragraphs.filter(Boolean)].flatMap((line) => indented(line, 0, view.columns));
+  return [
+    ...failures,
+    ...paragraphs.filter(Boolean).flatMap((line) => wrap(line, view.columns)),
+    ...undoLines({ undo, undoDeclined, undoFailedOn }, view),
+  ];
 }
 
 function undoneNote({ undoneBy }: Change): string {

@@ -70,8 +70,8 @@ export function isFirstFailureOf(
   return code === 'PROVISIONING_FAILED' && identities.every((name) => names.includes(name));
 }
 
-/** Returns sentences about what a change has done besides updating nodes: its waiting machines, and freezes. */
-export function changeEffects({ machines, frozen, unfrozen }: Change): string[] {
+/** Returns sentences about what a change has done besides updating nodes: its waiting machines, freezes and unreviewed nodes. */
+export function changeEffects({ machines, frozen, unfrozen, leftOut }: Change): string[] {
   const { failed = 0, failures = [], awaited = 0, unfinished = 0, configured = 0 } = machines ?? {};
   const failedNames = failures.map(({ identity }) => identity);
   const waiting = (count: number) => counted(count, 'waiting machine');
@@ -83,6 +83,9 @@ export function changeEffects({ machines, frozen, unfrozen }: Change): string[] 
     unfinished > 0 ? `${waiting(unfinished)} had no result when the wait ended.` : '',
     frozen?.count ? `Froze ${named(frozen)}.` : '',
     unfrozen?.count ? `Ended the freeze of ${named(unfrozen)}.` : '',
+    leftOut?.unreviewed
+      ? `Left out ${counted(leftOut.unreviewed, 'node')} that its review did not show.`
+      : '',
   ].filter(Boolean);
 }
 
