@@ -375,7 +375,8 @@ export interface ChangeDetails extends ChangeRow {
   /** The absent, updated, frozen and unfrozen nodes. */
   readonly groups: readonly NodeGroup[];
   readonly skipped: ResultList;
-  readonly leftOut: readonly { readonly reason: string; readonly nodes: string }[];
+  /** A count of nodes for each reason. */
+  readonly leftOut: readonly string[];
   readonly facts: readonly Fact[];
 }
 

@@ -122,11 +122,11 @@ test('lists the failures and the updated nodes, and only counts the unchanged an
     groups: [{ title: 'Updated nodes', names: ['a'], more: 0 }],
     skipped: { rows: [{ identity: 'c' }], more: 0 },
     leftOut: [
-      { reason: 'Not in the review, and still outdated', nodes: '2 nodes' },
-      { reason: 'Unchanged', nodes: '40 nodes' },
-      { reason: 'Unchanged except for local edits', nodes: '1 node' },
-      { reason: 'Served by the helper', nodes: '3 nodes' },
-      { reason: 'Outside the scope', nodes: '7 nodes' },
+      '40 nodes that would not change',
+      '3 nodes that the helper configures',
+      '2 nodes that the review did not show',
+      '1 node whose only difference is a local edit',
+      '7 nodes outside its scope',
     ],
   });
 });

@@ -15,6 +15,7 @@ import { joinLines } from '../../presentation/text/multiline.js';
 import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import { formatTime } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
+import { leftOutReasons } from '../../rollout/left-out.js';
 import type { ChangeDetails, Fact } from '../protocol.js';
 import { changeRow, type Subject } from './changes.js';
 import { failuresOf, nodeGroups, type ShownResults, skippedOf } from './node-results.js';
@@ -97,23 +98,10 @@ function listOf(first: readonly string[], total: number): string[] {
   return [...first.map((name) => printable(name)), ...more];
 }
 
-function leftOutOf(change: Change | undefined, shown: ShownResults): ChangeDetails['leftOut'] {
-  const counts = change?.leftOut ?? LeftOutCounts.create();
-  const reasons = Object.entries({
-    'Not in the review, and still outdated': counts.unreviewed ?? 0,
-    Unchanged: counts.unchanged - counts.modified + shown.unchanged,
-    'Unchanged except for local edits': counts.modified,
-    'Served by the helper': counts.helper ?? 0,
-    Frozen: counts.frozen,
-    'Outside the scope': change?.outOfScope ?? 0,
-    'Without a confirmed configuration': counts.unconfirmed,
-    'Without a matching profile': counts.profileLost,
-    'Missing a secret': counts.secretMissing,
-    'Refused by the site': counts.refused,
-  });
-  return reasons
-    .filter(([, nodes]) => nodes > 0)
-    .map(([reason, nodes]) => ({ reason, nodes: counted(nodes, 'node') }));
+function leftOutOf(change: Change | undefined, shown: ShownResults): string[] {
+  const { leftOut = LeftOutCounts.create(), outOfScope = 0 } = change ?? {};
+  const reasons = leftOutReasons({ ...leftOut, unchanged: leftOut.unchanged + shown.unchanged });
+  return outOfScope > 0 ? [...reasons, `${counted(outOfScope, 'node')} outside its scope`] : reasons;
 }
 
 function detailsOf({ change, rollout }: Subject, view: View): Fact[] {

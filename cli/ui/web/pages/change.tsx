@@ -181,10 +181,8 @@ function LeftOut({ change: { leftOut } }: ChangeProps): JSX.Element | null {
   return (
     <Card title="Left out">
       <ul class="items">
-        {leftOut.map(({ reason, nodes }) => (
-          <li key={reason} class="item-head">
-            <span>{reason}</span> <span class="muted">{nodes}</span>
-          </li>
+        {leftOut.map((text) => (
+          <li key={text}>{text}</li>
         ))}
       </ul>
     </Card>
