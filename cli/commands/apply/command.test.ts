@@ -482,6 +482,14 @@ Change c0ffee00 started. It continues without this terminal; Ctrl-C stops it.
     );
   });
 
+  it('is that for new machines if no node would change', async () => {
+    const { out } = await withNodes(
+      { 'web-1': 'old' },
+      { result: PlanResult.UNCHANGED, fingerprint: 'f' },
+    ).apply(['--dry-run']);
+    expect(out).toMatch(/For new machines, compared with the previous profiles:\n---.*\n\+a\n/s);
+  });
+
   it('is shown once, even if only the nodes outside the filters have it', async () => {
     const revisions = { 'web-1': 'old', 'web-2': 'old' };
     for (const outOfScope of [['web-2'], ['web-1', 'web-2']]) {

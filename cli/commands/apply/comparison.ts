@@ -37,7 +37,7 @@ export interface Comparison {
   readonly files: readonly FileChange[];
   /** Compares each node's own revision with the candidate. */
   readonly nodeDiff?: DiffReport;
-  /** Compares the current revision with the candidate. Only --json needs it. */
+  /** Compares the current revision with the candidate. It is set for --json, and if `nodeDiff` is empty. */
   readonly diff?: DiffReport;
 }
 
@@ -66,7 +66,8 @@ export async function compareWithNodes(
     const changing = namesOf(plan.nodes.filter(({ result }) => result !== PlanResult.UNCHANGED));
     const baselines = await baselinesOf(provisioner, changing);
     const nodeDiff = await compare(baselines);
-    if (!flags.json || !publishes) return { files, nodeDiff };
+    const needsDiff = publishes && (flags.json || nodeDiff.groups.length === 0);
+    if (!needsDiff) return { files, nodeDiff };
 
     const affected = namesOf(plan.nodes.filter(wasEvaluated));
     const isSame = baselines.get(currentId)?.length === affected.length;

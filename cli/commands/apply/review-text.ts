@@ -1,5 +1,6 @@
 // Formats what an admin reads before a change is applied.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { shortChange } from '../../../shared/model/change-id.js';
@@ -59,6 +60,7 @@ export function reviewText(review: Review, flags: Flags, view: View): string {
       ? withdrawnLines(undo.withdrawn, publishes ? 'withdraws' : 'has already withdrawn', flags, view)
       : [],
     nodes,
+    diffs.hasShownAny ? [] : newMachineLines(review, layout),
     ...lists.filter(({ names }) => names.length > 0).map((list) => listLines(list, layout)),
     wrapped([...summaryLines(review, flags), ...consequences(review, flags)]),
   ];
@@ -150,6 +152,13 @@ function nodeLines(review: Review, diffs: PlanDiffs, { isFull, view }: Layout): 
   return lines.at(-1) === '' ? lines.slice(0, -1) : lines;
 }
 
+/** Shows an edit that only new machines notice, such as the repair of a change that the nodes have rolled back. */
+function newMachineLines({ diff, plan }: Review, { isFull }: Layout): string[] {
+  const unchanged = plan.nodes.filter(({ result }) => result === PlanResult.UNCHANGED);
+  const { lines } = new PlanDiffs(diff, isFull).of(unchanged);
+  return lines.length > 0 ? ['For new machines, compared with the previous profiles:', ...lines] : [];
+}
+
 /** The differences of the nodes that an undo leaves out come from other changes. */
 function shownPlans({ plan, outOfScope, proposal }: Review): NodePlan[] {
   const hidden = new Set(proposal.undo === undefined ? [] : outOfScope);
@@ -160,7 +169,8 @@ function shownPlans({ plan, outOfScope, proposal }: Review): NodePlan[] {
 function summaryLines(review: Review, { verbose }: Flags): string[] {
   const nodes = shownPlans(review);
   const listed = nodes.filter(isListed);
-  const isOneGroup = grouped(listed).length === 1 && listed.length === review.selected.length;
+  const names = listed.map(({ identity }) => identity);
+  const isOneGroup = grouped(listed).length === 1 && isDeepStrictEqual(names, review.selected);
   if (nodes.length + review.omitted === 0 || (isOneGroup && !verbose)) return [];
   return [totalsLine({ nodes, revision: '' }, review.omitted), ...hookNotes(review)];
 }
