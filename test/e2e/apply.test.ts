@@ -281,7 +281,7 @@ test('a frozen node keeps its files, and stops no rollout', { tags: 'extended', 
   admin.write({ 'profiles.yaml': profiles, 'templates/motd': 'bad' });
   const unfreeze = await admin.apply();
   expect(unfreeze).toMatchObject({ code: 1, results: [{ identity: 'n1.test', result: 'FAILED' }] });
-  expect(unfreeze.text).toMatch(/n1\.test\n---.*\n-first\n/s);
+  expect(unfreeze.text).toMatch(/On n1\.test:\n.*\n-first\n.*On n2\.test:\n.*\n-third\n/s);
   expect(unfreeze.text).toContain('1 node would no longer be frozen:\n    n1.test\n');
   expect(await admin.apply('--undo', unfreeze.undoChange)).toMatchObject({
     code: 0,
