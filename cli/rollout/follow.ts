@@ -56,7 +56,7 @@ interface UndoDecision {
 export type RolloutDocument = Readonly<Record<string, unknown>> & { readonly results?: readonly object[] };
 
 export const allowAbsentHelp = 'exit with 0 even if nodes are absent, such as those that are switched off';
-export const pollIntervalMs = 200;
+const pollIntervalMs = 200;
 /** After this long without progress, the report prints the reason for the wait. */
 const stalledMs = 5_000;
 const unreachableReasons = ['STOPPING', 'NO_OWNER'];
