@@ -579,9 +579,12 @@ describe('the result', () => {
   it.each(['', 'r1'])(
     'waits for the machines of a change with the rollout %j, and shows their failures',
     async (rollout) => {
-      const waiting = { rollout, active: true, machines: { awaited: 1 } };
+      const waiting = { rollout, active: true, machines: { awaited: 1 }, leftOut: { unconfirmed: 1 } };
       const ended = { ...failedMachine, ...(rollout && { rollout, stopReason: '' }) };
-      const { apply } = setUp({ GetChange: (_, nth) => changeWith(nth < 3 ? waiting : ended)() });
+      const { apply } = setUp({
+        PlanChange: () => page({ admitted: [{ identity: 'new-1' }] }),
+        GetChange: (_, nth) => changeWith(nth < 3 ? waiting : ended)(),
+      });
       const { code, out, err } = await apply(['--yes', '--json']);
       expect(err).toContain(`Waiting for the first configuration of 1 machine.
 new-1 failed: ACTIVATION_FAILED: exit 1
@@ -589,6 +592,7 @@ new-1 failed: ACTIVATION_FAILED: exit 1
 1 waiting machine: 0 configured, 1 failed
 `);
       expect(err).toContain('  slipway apply --undo c0ffee00 ');
+      expect(err).not.toContain('Left out');
       expect([code, JSON.parse(out)]).toMatchObject([
         1,
         { machines: failedMachine.machines, undoChange: change.id },

@@ -63,7 +63,10 @@ export async function followChange(
     say(startLines(change, flags), context),
   );
   const leftOut = leftOutOf(started, review, options);
-  if (started.stopReason === '' && review.plan.updatesEnabled) terminal.err(leftOutText(leftOut));
+  // The machines that the change configures get lines of their own.
+  const unconfirmed = leftOut.unconfirmed - (started.machines ? review.admitted.length : 0);
+  if (started.stopReason === '' && review.plan.updatesEnabled)
+    terminal.err(leftOutText({ ...leftOut, unconfirmed }));
   if (started.undoes !== '') say(freezeLines(started), context);
 
   const isDetached = flags.detach && !interrupt.aborted;
