@@ -35,7 +35,7 @@ export interface Task extends PlacedNode {
   held?: StoredClaim | undefined;
   dueAt: number;
   deadline: number;
-  /** Until when the node's owner may begin an update. */
+  /** Until when the node's owner may keep an update pending. */
   ownerDeadline: number;
   /** Why the last attempt did not start the work. */
   refusal?: Refusal | undefined;
@@ -57,6 +57,8 @@ const maxConcurrentRequests = 50;
 /** Long enough for the effect of an unanswered request, or an update's own timeout, to reach the stored record. */
 const recordLagMs = 5_000;
 const claimRetryMs = 1_000;
+/** Outlasts the longest lease. If a member dies, only the node's next owner can end its pending update. */
+const maxTakeoverMs = 6 * 60_000;
 
 const untouched: Ending = { kind: 'UNTOUCHED' };
 const uncertain = endingOf(
@@ -318,8 +320,9 @@ export class Window {
     if (task.held === undefined) throw lostClaimError(task);
     task.state = 'ACCEPTED';
     task.refusal = undefined;
-    task.ownerDeadline = clock.monotonic() + this.#rollout.waitMs;
-    if (claim.operation === 'UPDATE') task.deadline = task.ownerDeadline + recordLagMs;
+    const waitEndsAt = clock.monotonic() + this.#rollout.waitMs;
+    task.ownerDeadline = waitEndsAt + maxTakeoverMs;
+    if (claim.operation === 'UPDATE') task.deadline = waitEndsAt + recordLagMs;
   }
 
   async #cancel(task: Task): Promise<void> {
