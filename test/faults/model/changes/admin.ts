@@ -14,14 +14,25 @@ import { raceAbort } from '../../../../shared/async/clock.js';
 import type { Simulation } from '../../simulation/simulation.js';
 import { bundleOf, type Revision } from './content.js';
 import { type Intent, type Ledger, nameOf } from './ledger.js';
-import { checkUndoTarget, expectsAdvice } from './undo-rules.js';
+import { checkReview, reviewOf } from './review-rules.js';
+import { checkUndoTarget, expectsAdvice, newlyFrozen } from './undo-rules.js';
 
 export interface ApplyOptions extends Partial<ChangeOptions> {
   /** Repeats an earlier call. */
   readonly id?: string;
   /** `names` has every name that `selection` matches, including those of later machines. */
   readonly filter?: { readonly selection: NodeSelection; readonly names: readonly string[] } | undefined;
+  /** Nodes that the admin leaves out after a first review. It needs `filter`. */
+  readonly skipped?: readonly string[];
   readonly isUndo?: boolean;
+  readonly allowDeferred?: boolean;
+  readonly allowBreaking?: boolean;
+  /** Runs while the admin reads the review. */
+  readonly afterReview?: (() => unknown) | undefined;
+  /** Acts like the command of 0.6.0, which does not send the reviewed nodes. */
+  readonly omitsReview?: boolean;
+  /** Sends the same ID again if the process is killed before it answers. */
+  readonly repeats?: boolean;
 }
 
 /** The reason of a refusal, or KILLED. */
@@ -65,20 +76,53 @@ export class Admin {
     return `${String(this.#count).padStart(8, '0')}-0000-4000-8000-000000000000`;
   }
 
-  /** It passes --allow-breaking only to freeze another node. */
-  apply(revision: Revision, given: ApplyOptions = {}): Promise<ListedChange | Failure> {
-    const { id = this.newId(), filter, isUndo = false, ...others } = given;
+  /** Reviews a change, and then applies it. */
+  async apply(revision: Revision, given: ApplyOptions = {}): Promise<ListedChange | Failure> {
+    const { id = this.newId(), filter, skipped = [], isUndo = false, ...others } = given;
+    const { allowDeferred, allowBreaking = false, afterReview, omitsReview, repeats, ...changed } = others;
     const ledger = this.#ledger;
-    const options = { ...defaults, ...others };
-    ledger.note(`apply ${nameOf({ id })} ${JSON.stringify({ ...others, filter: filter?.selection })}`);
-    return this.#command(async ({ publisher, changes }) => {
-      const allowBreaking = revision.frozen.some((each) => !ledger.current?.revision.frozen.includes(each));
-      const { id: revisionId, base } = await publisher.propose(bundleOf(revision, this.#disks), signal);
-      this.#intend({ id, at: ledger.now, revision, revisionId, options, isUndo, scope: filter?.names });
-      const scope = { filter: filter?.selection ?? {}, from: '' };
-      const draft = { revision: revisionId, scope, options, allowBreaking, undo: '' };
-      return await changes.apply({ ...draft, id, by, base, commit: '', isUndo }, signal);
+    const options = { ...defaults, ...changed };
+    const scope = { filter: filter?.selection ?? {}, from: '', skipped: new Set(skipped) };
+    const bundle = bundleOf(revision, this.#disks);
+    const intent = {
+      id,
+      revision,
+      options,
+      isUndo,
+      allowDeferred,
+      scope: filter?.names.filter((name) => !skipped.includes(name)),
+    };
+    ledger.note(`review ${nameOf({ id })} ${JSON.stringify({ ...others, filter: filter?.selection })}`);
+    const reviewed = await this.#command(async ({ publisher, changes }) => {
+      const { id: revisionId, base } = await publisher.propose(bundle, signal);
+      const draft = { revision: revisionId, scope, options, allowBreaking, allowDeferred, undo: '' };
+      const page = await changes.review(draft, { after: '', isFull: false, timeoutMs: 60_000 }, signal);
+      checkReview(ledger, intent, page);
+      return { draft, base, page, review: reviewOf(ledger, revision, page, !omitsReview) };
     });
+    if (typeof reviewed === 'string') return reviewed;
+    await afterReview?.();
+
+    const { draft, base, page, review } = reviewed;
+    const limit = review.isSent
+      ? { identities: new Set(review.selected), plannedAt: page.plannedAt }
+      : undefined;
+    const send = async ({ publisher, changes }: Publishing) => {
+      ledger.note(`apply ${nameOf({ id })} to [${review.selected}], admitting [${review.admitted}]`);
+      // A process that has started since the review lacks the candidate.
+      await publisher.propose(bundle, signal);
+      this.#intend({ ...intent, at: ledger.now, revisionId: draft.revision, review });
+      return await changes.apply({ ...draft, reviewed: limit, id, by, base, commit: '', isUndo }, signal);
+    };
+    const freezes = newlyFrozen(ledger.current?.revision ?? revision, revision).length > 0;
+    const expected = freezes && !allowDeferred && !allowBreaking ? ['BREAKS_NODES'] : [];
+    const answer = await this.#command(send, expected);
+    ledger.reach('a freeze is refused without a flag', answer === 'BREAKS_NODES');
+    ledger.require(
+      typeof answer === 'string' || expected.length === 0,
+      `${nameOf({ id })} freezes a node without a flag`,
+    );
+    return answer === 'KILLED' && repeats ? await this.#command(send, expected) : answer;
   }
 
   /** Runs the undo that the history advises for its newest failed change. Returns undefined if it advises none. */
@@ -184,7 +228,10 @@ export class Admin {
     if (!accepted.some(({ id }) => id === intent.id)) intents.set(intent.id, intent);
   }
 
-  async #command<T>(call: (site: Publishing) => Promise<T>): Promise<T | Failure> {
+  async #command<T>(
+    call: (site: Publishing) => Promise<T>,
+    expected: readonly Failure[] = [],
+  ): Promise<T | Failure> {
     const simulation = this.#simulation;
     await simulation.until(() => simulation.provisioner?.publishing !== undefined, 600_000, 'a provisioner');
     const { publishing, proc } = simulation.provisioner ?? expect.fail();
@@ -193,7 +240,10 @@ export class Admin {
       const isRefusal = error instanceof ControlError || error instanceof SelectionError;
       const failure = proc.hasExited ? 'KILLED' : isRefusal ? error.reason : 'INTERNAL';
       this.#ledger.note(`the command fails: ${failure}`);
-      this.#ledger.require(passingFailures.includes(failure), `a command was refused: ${error}`);
+      this.#ledger.require(
+        [...passingFailures, ...expected].includes(failure),
+        `a command was refused: ${error}`,
+      );
       return failure;
     });
     void answer.then(() => {

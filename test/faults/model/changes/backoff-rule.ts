@@ -1,7 +1,7 @@
 // Checks that a new machine whose hook has failed is tried again soon after its content changes.
 
 import type { Simulation } from '../../simulation/simulation.js';
-import { isSame } from './content.js';
+import { hasProfile, isSame } from './content.js';
 import type { Ledger } from './ledger.js';
 
 /** Well below the shortest backoff. */
@@ -29,6 +29,7 @@ export function watchBackoffs(ledger: Ledger, simulation: Simulation): void {
 function hasNewContent(ledger: Ledger, identity: string): boolean {
   const last = ledger.deliveriesTo(identity).at(-1);
   const revision = ledger.current?.revision;
-  if (revision === undefined || last?.hook?.hasPassed !== false) return false;
+  if (revision === undefined || !hasProfile(revision, identity)) return false;
+  if (last?.hook?.hasPassed !== false) return false;
   return !isSame(last.content, ledger.wanted(revision, identity));
 }

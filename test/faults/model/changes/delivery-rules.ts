@@ -1,20 +1,29 @@
-// Checks each update as it is sent: its first node, its batch, its scope, and that its node is not frozen.
+// Checks each update as it is sent: its first node, its batch, its scope, its review, and that its node is not frozen.
 
 import { isSame, profileOf } from './content.js';
 import { type Delivery, type Intent, type Ledger, nameOf, reloadMs } from './ledger.js';
+import { hasMissedEarlierChange } from './return-rule.js';
+import { checkReviewedUpdate } from './review-rules.js';
 
 /** Call it before the ledger has the delivery. */
 export function checkUpdate(ledger: Ledger, delivery: Delivery, change: Intent): void {
   const subject = `${nameOf(change)} updates ${delivery.identity}`;
   checkFirstNode(ledger, delivery, change, subject);
   checkBatch(ledger, delivery, change, subject);
+  checkReviewedUpdate(ledger, delivery, change);
   ledger.require(change.scope?.includes(delivery.identity) ?? true, `${subject} outside its filter`);
   ledger.require(!isFrozen(ledger, delivery.identity), `${subject}, which is frozen`);
   if (change.undo === undefined) return;
   ledger.reach('an undo updates a node');
   ledger.require(
-    mayHaveWithdrawn(ledger, delivery.identity, change),
+    mayHaveWithdrawn(ledger, delivery.identity, change) ||
+      hasMissedEarlierChange(ledger, delivery.identity, change),
     `${subject}, which lacks what the undo withdraws`,
+  );
+  const hasKnownFiles = ledger.deliveriesTo(delivery.identity).at(-1)?.hasEnded === true;
+  ledger.require(
+    !hasKnownFiles || !isSame(ledger.onDisk(delivery.identity), delivery.content),
+    `${subject} by force, although the node has kept that content`,
   );
 }
 

@@ -7,6 +7,19 @@ import type { DirectoryDisk } from '../../simulation/directory-disk.js';
 import { type Content, contentOf, paths, type Revision } from './content.js';
 import type { Situation } from './situations.js';
 
+/** What the admin has seen before applying a change. */
+export interface Review {
+  readonly at: number;
+  /** The nodes to update, including the machines in their first configuration. */
+  readonly selected: readonly string[];
+  /** The waiting machines that the revision would configure. */
+  readonly admitted: readonly string[];
+  /** The nodes whose disks had the revision's content at that time. */
+  readonly upToDate: readonly string[];
+  /** False if the admin's command is too old to send the review with the change. */
+  readonly isSent: boolean;
+}
+
 /** A change as its admin has asked for it. An automatic undo has the options of the change that it undoes. */
 export interface Intent {
   readonly id: string;
@@ -14,6 +27,9 @@ export interface Intent {
   readonly revision: Revision;
   readonly revisionId: string;
   readonly options: ChangeOptions;
+  readonly allowDeferred?: boolean | undefined;
+  /** Undefined for an undo. */
+  readonly review?: Review;
   /** Undefined without a filter. */
   readonly scope?: readonly string[] | undefined;
   /** True if the admin has gone back to the revision by its ID. */
@@ -22,6 +38,9 @@ export interface Intent {
   /** When the site acknowledged a stop. It is infinite while the stop has no answer. */
   stoppedAt?: number;
   wasTakenOver?: boolean;
+  endedAt?: number;
+  /** Why its rollout has stopped. */
+  stopReason?: string | undefined;
 }
 
 export interface Published {
@@ -37,9 +56,20 @@ export interface Delivery {
   readonly at: number;
   /** Undefined for a first configuration. */
   readonly update: { readonly change: Intent; readonly revisionId: string } | undefined;
+  /** For a first configuration: the change whose publication has given the waiting machine this content. */
+  readonly admittedBy: Intent | undefined;
+  /** A rejected payload counts as a hook that has failed. */
   hook?: { readonly hasPassed: boolean; readonly at: number };
+  /** When the site emitted the event about the failed hook. */
+  reportedAt?: number;
   /** True once the site has the result of the update. */
   hasEnded?: boolean;
+}
+
+/** A node that a change's rollout could not reach. */
+export interface Absence {
+  readonly identity: string;
+  readonly change: Intent;
 }
 
 /** Something other than content that can keep a change from its nodes. A pause counts until its end. */
@@ -61,9 +91,19 @@ export class Ledger {
   readonly publications: Published[] = [];
   readonly deliveries: Delivery[] = [];
   readonly disturbances: Disturbance[] = [];
+  readonly absences: Absence[] = [];
+  /** By machine: when it first booted, when the site first deferred it, and when the site confirmed it. */
+  readonly bootedAt = new Map<string, number>();
+  readonly deferredAt = new Map<string, number>();
+  readonly confirmedAt = new Map<string, number>();
+  /** By machine: until when it is switched off, which is infinite if it has gone. */
+  readonly offUntil = new Map<string, number>();
   readonly disks = new Map<string, DirectoryDisk>();
   /** The latest value is last. */
   readonly secrets: { readonly value: string; readonly at: number }[] = [];
+  /** The file in the helper's replies, which is undefined while its backend is down. */
+  helperText: string | undefined = 'helper 0';
+  hasHelper = false;
   readonly reached = new Set<Situation>();
   readonly violations: string[] = [];
   readonly lines: string[] = [];
@@ -104,6 +144,22 @@ export class Ledger {
     return this.deliveries.filter(({ update }) => update?.change === change);
   }
 
+  /** Returns the first configurations that have failed with the content that the change gave waiting machines. */
+  failedMachinesOf(change: Intent): Delivery[] {
+    return this.deliveries.filter(
+      ({ admittedBy, hook }) => admittedBy === change && hook?.hasPassed === false,
+    );
+  }
+
+  publishedAt(change: Intent): number | undefined {
+    return this.publications.find(({ intent }) => intent === change)?.at;
+  }
+
+  /** Returns true if the machine has been switched on at all times since then. */
+  isOnSince(identity: string, at: number): boolean {
+    return (this.offUntil.get(identity) ?? Number.NEGATIVE_INFINITY) < at;
+  }
+
   /** Returns the nodes whose last hook has failed in an update to the revision. */
   failedWith(revisionId: string): string[] {
     return [...this.disks.keys()].filter((identity) => {
@@ -136,7 +192,10 @@ export class Ledger {
 
   /** Returns the publications that an undo withdraws: those after the last one of its revision. */
   withdrawnBy(undo: Intent): Published[] {
-    const earlier = this.publications.filter(({ intent, at }) => intent !== undo && at <= undo.at);
+    const position = this.accepted.indexOf(undo);
+    const earlier = this.publications.filter(
+      ({ intent }) => position < 0 || this.accepted.indexOf(intent) < position,
+    );
     const undone = earlier.findLastIndex(({ intent }) => intent.revisionId === this.#undoneRevision(undo));
     const target = earlier
       .slice(0, undone)

@@ -8,8 +8,9 @@ import {
 } from '../../../../services/provisioner/updates/revisions/revision-store.js';
 import { type Rollout, rolloutSchema } from '../../../../services/provisioner/updates/rollouts/rollout.js';
 import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { type Content, failsOn, isSame, profileOf } from './content.js';
+import { type Content, failsOn, isRejected, isSame, profileOf } from './content.js';
 import { checkUpdate, isFrozen } from './delivery-rules.js';
+import { checkAwaited } from './failure-rules.js';
 import { type Delivery, type Intent, type Ledger, nameOf } from './ledger.js';
 import { checkAutomaticUndo, checkMissingUndo, checkUndoTarget } from './undo-rules.js';
 
@@ -19,6 +20,8 @@ export class Observer {
   readonly rollouts = new Map<string, Rollout>();
   /** The updates that have started and have no result, by run. */
   readonly updates = new Map<string, { readonly identity: string } & NonNullable<Delivery['update']>>();
+  /** The nodes that an operator has updated outside any change. */
+  readonly directlyUpdated = new Set<string>();
   readonly #ledger: Ledger;
   readonly #memberOf: (instance: string) => string | undefined;
 
@@ -42,10 +45,17 @@ export class Observer {
     ledger.note(`    ${[type, identity, state, outcome, reason].filter(Boolean).join(' ')}`);
     if (event.type === 'UPDATE_STARTED') {
       const change = ledger.intents.get(this.rollouts.get(event.rollout ?? '')?.change ?? '');
-      ledger.require(change !== undefined, `no change has requested the update of ${identity}`);
+      ledger.require(
+        change !== undefined || this.directlyUpdated.has(identity),
+        `no change has requested the update of ${identity}`,
+      );
       if (change)
         this.updates.set(event.runId, { identity, change, revisionId: withoutSecrets(event.revision) });
     }
+    if (event.type === 'RUN_FINISHED' && outcome === 'DEFERRED' && !ledger.deferredAt.has(identity))
+      ledger.deferredAt.set(identity, ledger.now);
+    if (event.type === 'NODE_CONFIRMED') ledger.confirmedAt.set(identity, ledger.now);
+    if ([type, state, outcome].some((each) => each?.endsWith('FAILED'))) this.#onReport(Object(event).runId);
     const isResult = event.type === 'UPDATE_CONFIRMED' || event.type === 'UPDATE_FAILED';
     if (isResult || (event.type === 'UPDATE_FINISHED' && event.state !== 'SENT')) {
       this.updates.delete(event.runId);
@@ -57,7 +67,8 @@ export class Observer {
     const ledger = this.#ledger;
     if (ledger.deliveries.some((each) => each.runId === runId && isSame(each.content, content))) return;
     const update = this.updates.get(runId);
-    const delivery = { identity, runId, content, at: ledger.now, update };
+    const admittedBy = update ? undefined : this.#admitting(identity, content);
+    const delivery = { identity, runId, content, at: ledger.now, update, admittedBy };
     ledger.note(`  ${update ? nameOf(update.change) : 'a run'} sends ${identity} ${JSON.stringify(content)}`);
     if (update !== undefined) checkUpdate(ledger, delivery, update.change);
     const last = ledger.deliveriesTo(identity).at(-1);
@@ -75,9 +86,40 @@ export class Observer {
     const delivery = ledger.deliveriesTo(identity).findLast((each) => isSame(each.content, content));
     ledger.note(`  the hook of ${identity} ${hasPassed ? 'passes' : 'fails'}`);
     ledger.require(delivery !== undefined, `${identity} has files that were never sent`);
-    if (delivery !== undefined) delivery.hook ??= { hasPassed, at: ledger.now };
-    if (!hasPassed && delivery?.update) this.#onFailure(identity, delivery.update.change);
+    if (delivery !== undefined) this.#onResult(delivery, hasPassed);
     return hasPassed ? undefined : 'the configuration is invalid';
+  }
+
+  onRejected(identity: string, runId: string): void {
+    const ledger = this.#ledger;
+    const delivery = ledger.deliveries.findLast((each) => each.runId === runId);
+    ledger.note(`  ${identity} rejects its payload`);
+    ledger.require(isRejected(delivery?.content.config), `${identity} has rejected a valid payload`);
+    if (delivery !== undefined) this.#onResult(delivery, false);
+  }
+
+  #onResult(delivery: Delivery, hasPassed: boolean): void {
+    const { identity, update, admittedBy, hook } = delivery;
+    if (hook !== undefined) return;
+    delivery.hook = { hasPassed, at: this.#ledger.now };
+    if (admittedBy !== undefined) checkAwaited(this.#ledger, delivery, admittedBy);
+    if (!hasPassed && update !== undefined) this.#onFailure(identity, update.change);
+  }
+
+  #onReport(runId: string): void {
+    const { deliveries, now } = this.#ledger;
+    for (const each of deliveries)
+      if (each.runId === runId && each.hook?.hasPassed === false) each.reportedAt ??= now;
+  }
+
+  /** Returns the latest change if the machine was there when it published, and had not been sent this content last. */
+  #admitting(identity: string, content: Content): Intent | undefined {
+    const ledger = this.#ledger;
+    const latest = ledger.publications.at(-1);
+    if (latest === undefined || (ledger.bootedAt.get(identity) ?? 0) > latest.at) return undefined;
+    if (content.config !== ledger.wanted(latest.intent.revision, identity).config) return undefined;
+    const before = ledger.deliveriesTo(identity).findLast(({ at }) => at < latest.at);
+    return before !== undefined && isSame(before.content, content) ? undefined : latest.intent;
   }
 
   #onFailure(identity: string, change: Intent): void {
@@ -101,7 +143,9 @@ export class Observer {
     if (before?.phase === change.phase) return;
     ledger.note(`  ${nameOf(change)} is ${change.phase} ${change.stop?.reason ?? change.undoDeclined ?? ''}`);
     if (change.phase === 'SELECTING' && change.publication !== 'NEW') this.#onAccepted(intent);
-    if (change.phase === 'ENDED') checkMissingUndo(ledger, intent);
+    if (change.phase !== 'ENDED') return;
+    intent.endedAt = ledger.now;
+    checkMissingUndo(ledger, intent);
   }
 
   #automaticUndo({ id, revision: revisionId, undo }: Change): Intent {
@@ -109,7 +153,7 @@ export class Observer {
     const undone = ledger.intents.get(undo?.of ?? '');
     const { revision } = [...ledger.intents.values()].find((each) => each.revisionId === revisionId) ?? {};
     if (undone === undefined || revision === undefined) throw new Error(`nobody has asked for change ${id}`);
-    const options = { ...undone.options, undoOnFailure: false };
+    const options = { ...undone.options, force: false, undoOnFailure: false };
     const intent = {
       id,
       at: ledger.now,
@@ -153,10 +197,13 @@ export class Observer {
     const before = this.rollouts.get(rollout.id);
     this.rollouts.set(rollout.id, rollout);
     const name = `the rollout of ${nameOf({ id: rollout.change ?? '' })}`;
+    const change = ledger.intents.get(rollout.change ?? '');
+    if (change !== undefined) change.stopReason = rollout.stop?.reason;
     for (const { node } of rollout.recent.slice(before?.recent.length)) {
       if (node === undefined) continue;
       const { identity, result, reason } = node;
       ledger.note(`  ${name} has ${identity} ${result} ${reason}`);
+      if (change !== undefined && reason === 'ABSENT') ledger.absences.push({ identity, change });
       const wasAbsent = before?.recent.some(
         (each) => each.node?.identity === identity && each.node.reason === 'ABSENT',
       );

@@ -1,41 +1,74 @@
 // Checks a site that has come to rest: the nodes have the latest change, and each publication has its events.
 
 import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.js';
-import { failsOn, isSame } from './content.js';
+import { failsOn, hasProfile, isSame } from './content.js';
 import { mayHaveWithdrawn } from './delivery-rules.js';
-import { type Intent, type Ledger, nameOf, resultLagMs } from './ledger.js';
+import { type Delivery, type Intent, type Ledger, nameOf, resultLagMs } from './ledger.js';
+import { isUnreviewed } from './review-rules.js';
 
 /** Checks the disks, unless a failure, an operator or a fault may have ended the latest change early. */
 export function checkLatestChange(ledger: Ledger, resultOf: (id: string) => string | undefined): void {
   const change = ledger.accepted.at(-1);
   if (change === undefined || change.revisionId !== ledger.current?.revisionId) return;
   const hasFailure = ledger.deliveries.some(
-    ({ update, hook }) => update && hook?.hasPassed === false && hook.at >= change.at - resultLagMs,
+    ({ update, admittedBy, hook }) =>
+      (update || admittedBy === change) && hook?.hasPassed === false && hook.at >= change.at - resultLagMs,
   );
   if (hasFailure || change.stoppedAt !== undefined || ledger.isDisturbedSince(change.at)) return;
 
-  for (const identity of ledger.disks.keys()) checkNode(ledger, change, identity);
   const result = resultOf(change.id);
+  const outdated = [...ledger.disks.keys()].filter((identity) => lacksContent(ledger, change, identity));
+  const unreviewed = outdated.filter((identity) => isUnreviewed(ledger, change, identity));
+  for (const identity of outdated)
+    ledger.require(
+      unreviewed.includes(identity) && change.review?.upToDate.includes(identity) === true,
+      `${identity} has "${ledger.onDisk(identity).config}" after ${nameOf(change)}, which gives it "${ledger.wanted(change.revision, identity).config}"`,
+    );
+  if (unreviewed.length > 0) {
+    ledger.require(
+      result === 'INCOMPLETE',
+      `${nameOf(change)} is ${result}, although it has left out ${unreviewed}`,
+    );
+    ledger.reach('a change leaves out a node that became outdated after its review');
+    return;
+  }
   ledger.require(
-    result === 'SUCCEEDED' || result === 'NO_UPDATES',
+    result === 'SUCCEEDED' ||
+      result === 'NO_UPDATES' ||
+      (result === 'INCOMPLETE' && hasLateMachine(ledger, change)),
     `${nameOf(change)} is ${result}, although nothing has failed`,
   );
   ledger.reach('a filtered change succeeds', result === 'SUCCEEDED' && change.scope !== undefined);
+  ledger.reach(
+    'a change succeeds although a waiting machine has gone',
+    change.review?.admitted.some((identity) => !ledger.isOnSince(identity, ledger.now)) === true,
+  );
 }
 
-function checkNode(ledger: Ledger, change: Intent, identity: string): void {
-  const installed = ledger.onDisk(identity);
-  const wanted = ledger.wanted(change.revision, identity);
+/** Returns true if the change has no reason to leave the node with other content than its revision gives it. */
+function lacksContent(ledger: Ledger, change: Intent, identity: string): boolean {
+  const { revision, undo, scope } = change;
+  const wanted = ledger.wanted(revision, identity);
   const isNew = !ledger.deliveriesTo(identity).some(({ hook }) => hook?.hasPassed);
-  if (isSame(installed, wanted) || (isNew && failsOn(identity, wanted))) return;
-  if (change.revision.frozen.includes(identity)) ledger.reach('a change leaves a frozen node behind');
-  else if (change.undo && !mayHaveWithdrawn(ledger, identity, change))
+  if (!hasProfile(revision, identity) || !ledger.isOnSince(identity, ledger.now)) return false;
+  if (isSame(ledger.onDisk(identity), wanted) || (isNew && failsOn(identity, wanted))) return false;
+  if (revision.frozen.includes(identity)) {
+    ledger.reach('a change leaves a frozen node behind');
+    return false;
+  }
+  if (undo && !mayHaveWithdrawn(ledger, identity, change)) {
     ledger.reach('an undo leaves an outdated node alone');
-  else
-    ledger.require(
-      change.scope?.includes(identity) === false,
-      `${identity} has "${installed.config}" after ${nameOf(change)}, which gives it "${wanted.config}"`,
-    );
+    return false;
+  }
+  return scope?.includes(identity) !== false;
+}
+
+/** Returns true if a waiting machine had begun its configuration, and was not confirmed when the change's wait ended. */
+function hasLateMachine(ledger: Ledger, change: Intent): boolean {
+  const { endedAt = 0, at, options } = change;
+  const isLate = ({ identity, admittedBy, at: sentAt }: Delivery) =>
+    admittedBy === change && sentAt <= endedAt && (ledger.confirmedAt.get(identity) ?? endedAt) >= endedAt;
+  return endedAt >= at + options.waitMs && ledger.deliveries.some(isLate);
 }
 
 /** A crash can repeat an event, but must not lose one. */

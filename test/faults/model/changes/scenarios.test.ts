@@ -1,15 +1,15 @@
 // Scripts the cases of changes that random histories rarely reach. The histories' rules apply throughout.
 
 import { describe, expect, test } from 'vitest';
-import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.js';
-import type { ApplyOptions } from './admin.js';
 import { firstRevision, type Revision } from './content.js';
 import { reloadMs } from './ledger.js';
 import { Scene } from './scene.js';
+import { apply, applyAndSettle, configsOf, listed, only } from './script.js';
 
 const nodes = ['db1', 'web1', 'web2'];
 const badWeb = { web: 'web 1 is bad' };
 const undoOnFailure = true;
+const allowDeferred = true;
 
 describe('a failed change with --undo-on-failure', () => {
   test('is undone once, on the nodes that received it', async () => {
@@ -133,7 +133,7 @@ describe('a failed change with --undo-on-failure', () => {
   test('is not undone if that would break a new node, but its advised undo runs', async () => {
     const scene = await Scene.open({ nodes, restartDelayMs: () => 10_000 });
     const earlier = { ...firstRevision, frozen: ['cache1'] };
-    await apply(scene, earlier);
+    await apply(scene, earlier, { allowDeferred });
     const id = await apply(scene, { web: 'web 1 fails on web2', frozen: [] }, { undoOnFailure });
     await scene.addMachine('cache1');
     await expectKept(scene, id, { declined: /would break 1 configured node: cache1/, advised: earlier });
@@ -209,7 +209,7 @@ describe('the printed undo', () => {
 
   test('goes back to a freeze only if its change has ended that freeze', async () => {
     const scene = await Scene.open({ nodes });
-    await applyAndSettle(scene, { frozen: ['web1'] });
+    await applyAndSettle(scene, { frozen: ['web1'] }, { allowDeferred });
     const unfreeze = await applyAndSettle(scene, { frozen: [], ...badWeb });
     expect(await scene.admin.previewUndo(unfreeze)).toMatchObject({ revision: { frozen: ['web1'] } });
     const later = await applyAndSettle(scene, { web: 'web 2 is bad' });
@@ -254,7 +254,7 @@ test('a running update still counts as the first node after its node is frozen',
   const scene = await Scene.open({ nodes, restartDelayMs: () => 20_000 });
   await apply(scene, { web: 'web 1' }, { filter: { selection: { match: 'web1' }, names: ['web1'] } });
   await scene.simulation.advance(2_000);
-  await apply(scene, { frozen: ['web1'] }, { batchSize: 1 });
+  await apply(scene, { frozen: ['web1'] }, { batchSize: 1, allowDeferred });
   await scene.simulation.advance(10_000);
   expect([...scene.observer.updates.values()].map(({ identity }) => identity)).toEqual(['web1']);
   await scene.settle();
@@ -310,6 +310,22 @@ test('a filter by health keeps its nodes when the other member takes over', asyn
   expect(configsOf(scene)).toEqual(['db 0', 'web 2', 'web 0']);
 });
 
+test("a node does not fail because its owner's takeover outlasts twice the wait", async () => {
+  const scene = await Scene.open({ nodes, isCluster: true });
+  const { simulation } = scene;
+  const isRemote = (identity: string) =>
+    ![undefined, simulation.provisioner].includes(simulation.ownerOf(identity));
+  await scene.until(() => nodes.some(isRemote), 'a node of the member that does not drive the change');
+  await scene.untilServing();
+  const identity = nodes.find(isRemote) ?? expect.fail();
+  const owner = simulation.ownerOf(identity)?.name ?? '';
+  const act = () => simulation.crashMember(owner, 200_000);
+  simulation.faults.at(identity, 'Configure', 1, { kind: 'DO', when: 'DONE', act });
+  const id = await applyAndSettle(scene, { db: 'db 1', web: 'web 1' }, { waitMs: 60_000 });
+  expect(simulation.faults.untriggered).toEqual([]);
+  expect(await listed(scene, id)).toMatchObject({ result: 'SUCCEEDED' });
+});
+
 describe('a machine in its first configuration', () => {
   async function openWhileBooting() {
     const scene = await Scene.open({ nodes, restartDelayMs: () => 10_000 });
@@ -324,6 +340,13 @@ describe('a machine in its first configuration', () => {
     await apply(scene, { web: 'web 1' }, { filter });
     await scene.settle();
     expect(configsOf(scene)).toEqual(['db 0', 'web 1', 'web 1', 'web 1']);
+  });
+
+  test('matches a filter by profile if the admin skips another node', async () => {
+    const scene = await openWhileBooting();
+    const filter = { selection: { profiles: ['web'] }, names: ['web1', 'web2', 'web3'] };
+    await applyAndSettle(scene, { web: 'web 1' }, { filter, skipped: ['web2'] });
+    expect(configsOf(scene)).toEqual(['db 0', 'web 1', 'web 0', 'web 1']);
   });
 
   test('receives no later change that excludes it', async () => {
@@ -361,33 +384,6 @@ async function failWithSecret(scene: Scene): Promise<void> {
   }
 }
 
-function only(name: string): ApplyOptions {
-  return { filter: { selection: { match: name }, names: [name] } };
-}
-
-/** Edits the current revision, and returns the ID of the change. */
-async function apply(scene: Scene, edit: Partial<Revision>, options: ApplyOptions = {}): Promise<string> {
-  const change = await scene.admin.apply(
-    { ...firstRevision, ...scene.ledger.current?.revision, ...edit },
-    options,
-  );
-  return typeof change === 'string' ? expect.fail(`the change was refused: ${change}`) : change.id;
-}
-
-async function applyAndSettle(
-  scene: Scene,
-  edit: Partial<Revision>,
-  options: ApplyOptions = {},
-): Promise<string> {
-  const id = await apply(scene, edit, options);
-  await scene.settle();
-  return id;
-}
-
-async function listed(scene: Scene, id: string): Promise<ListedChange> {
-  return (await scene.admin.history()).changes.find((each) => each.id === id) ?? expect.fail();
-}
-
 /** Lets the site settle, and checks that the change has failed and is not undone. */
 async function expectKept(
   scene: Scene,
@@ -401,8 +397,4 @@ async function expectKept(
   });
   expect((await listed(scene, id)).undoDeclined).toEqual(declined && expect.stringMatching(declined));
   expect((await scene.admin.checkAdvice()).get(id)).toEqual(advised);
-}
-
-function configsOf({ ledger }: Scene): (string | undefined)[] {
-  return [...ledger.disks.keys()].map((identity) => ledger.onDisk(identity).config);
 }

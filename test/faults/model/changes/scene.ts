@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { toConfigureRequest } from '../../../../services/provisioner/cycle/node-client/convert.js';
-import type { NodeAgent } from '../../../../services/provisioner/model/node-agent.js';
+import { type NodeAgent, NodeCallError } from '../../../../services/provisioner/model/node-agent.js';
 import { isActive } from '../../../../services/provisioner/updates/rollouts/rollout.js';
 import { sleep } from '../../../../shared/async/clock.js';
 import { Secret } from '../../../../shared/trust/secret.js';
@@ -18,14 +18,19 @@ import { SimulatedStorage } from '../../simulation/storage.js';
 import { Operator } from '../renewal/operator.js';
 import { Admin } from './admin.js';
 import { watchBackoffs } from './backoff-rule.js';
-import { firstRevision, paths } from './content.js';
+import { firstRevision, helperReplyOf, paths } from './content.js';
+import { checkFailuresCount } from './failure-rules.js';
 import { Ledger, reloadMs } from './ledger.js';
 import { Observer } from './observer.js';
 import { checkEvents, checkLatestChange } from './outcome-rules.js';
+import { checkReturnedNodes } from './return-rule.js';
+import { checkNamedEffects } from './undo-rules.js';
 
 export interface SceneOptions {
   readonly nodes: readonly string[];
   readonly isCluster?: boolean;
+  /** The helper serves `legacy*`, and defers the other machines that have no profile. */
+  readonly hasHelper?: boolean;
   /** Returns how long a run waits between Configure and Restart, which lets updates overlap. Default: 5 s. */
   readonly restartDelayMs?: () => number;
 }
@@ -42,13 +47,17 @@ export class Scene {
   admin!: Admin;
   readonly #disks = memoryDirectory();
   readonly #secrets = memoryDirectory();
-  /** When the last node that was switched off boots again, in monotonic milliseconds. */
-  #allOnAt = Number.NEGATIVE_INFINITY;
 
   /** Returns a site whose nodes have confirmed the first revision. */
-  static async open({ nodes, isCluster, restartDelayMs = () => 5_000 }: SceneOptions): Promise<Scene> {
+  static async open({
+    nodes,
+    isCluster,
+    hasHelper = false,
+    restartDelayMs = () => 5_000,
+  }: SceneOptions): Promise<Scene> {
     const scene = new Scene();
     const { ledger, observer } = scene;
+    ledger.hasHelper = hasHelper;
     const simulation = await Simulation.open({
       nodeKeys: true,
       features: { files: true },
@@ -57,10 +66,11 @@ export class Scene {
       storage: new SimulatedStorage(),
       settings: {
         publish: true,
-        helper: undefined,
+        ...(!hasHelper && { helper: undefined }),
         secrets_dir: scene.#secrets,
         update_catch_up: 30 * 86_400_000,
       },
+      decide: ({ identity }) => helperReplyOf(identity, ledger.helperText, scene.#disks),
       wrapAgent: (agent) => scene.#observed(agent, restartDelayMs),
       onServing: (provisioner, opened) =>
         provisioner.startPublishing(new Operator(provisioner, opened, undefined, rolloutPollMs)),
@@ -102,6 +112,7 @@ export class Scene {
     });
     ledger.note(`${identity} boots`);
     ledger.disks.set(identity, disk);
+    ledger.bootedAt.set(identity, ledger.now);
     simulation.addNode(identity, new Secret(token), machine).start();
   }
 
@@ -112,8 +123,22 @@ export class Scene {
     const isBooting = !ledger.deliveriesTo(identity).some(({ hook }) => hook?.hasPassed);
     ledger.note(`${identity} is off for ${downMs} ms`);
     if (isUpdating || isBooting) ledger.disturbances.push({ kind: 'UNANSWERED', until });
-    this.#allOnAt = Math.max(this.#allOnAt, until);
+    ledger.offUntil.set(identity, Math.max(until, ledger.offUntil.get(identity) ?? 0));
     simulation.nodes.find((node) => node.identity === identity)?.crash({ downMs });
+  }
+
+  /** Switches a machine off for good. */
+  remove(identity: string): void {
+    const { simulation, ledger } = this;
+    ledger.note(`${identity} has gone`);
+    ledger.offUntil.set(identity, Number.POSITIVE_INFINITY);
+    simulation.nodes.find((node) => node.identity === identity)?.vanish();
+  }
+
+  /** @param text undefined for a reply without files */
+  setHelperText(text: string | undefined): void {
+    this.ledger.note(`the helper now replies with ${text ?? 'no files'}`);
+    this.ledger.helperText = text;
   }
 
   setSecret(value: string): void {
@@ -173,10 +198,17 @@ export class Scene {
     await this.until(() => simulation.isAllUp, 'the restarts');
     await this.untilServing();
     this.resume();
-    await simulation.advance(Math.max(0, this.#allOnAt + catchUpMs - ledger.now));
+    const allOnAt = Math.max(...[...ledger.offUntil.values()].filter(Number.isFinite));
+    await simulation.advance(Math.max(0, allOnAt + catchUpMs - ledger.now));
     await this.until(() => this.#isAtRest, 'the end of every change');
     const { changes } = await this.admin.history();
     checkLatestChange(ledger, (id) => changes.find((each) => each.id === id)?.result);
+    for (const listed of changes) {
+      const change = ledger.intents.get(listed.id) ?? expect.fail();
+      checkFailuresCount(ledger, change, listed);
+      checkNamedEffects(ledger, change, listed);
+    }
+    checkReturnedNodes(ledger);
     checkEvents(ledger, simulation.history.events);
     await this.admin.checkAdvice();
     expect([...ledger.violations, ...simulation.errors], ledger.lines.join('\n')).toEqual([]);
@@ -201,11 +233,10 @@ export class Scene {
     const { simulation, ledger, observer } = this;
     const hasWork = simulation.nodes.some((node) => {
       const last = ledger.deliveriesTo(node.identity).at(-1);
-      if (last?.hook === undefined) return last?.update === undefined;
-      const isCurrent =
-        last.content.config ===
-        ledger.wanted(ledger.current?.revision ?? firstRevision, node.identity).config;
-      return !last.update && (last.hook.hasPassed ? !simulation.confirmed(node) : !isCurrent);
+      if (node.isGone || last?.update !== undefined) return false;
+      if (last?.hook?.hasPassed) return !simulation.confirmed(node);
+      const { config } = ledger.wanted(ledger.current?.revision ?? firstRevision, node.identity);
+      return config !== undefined && (last?.hook === undefined || last.content.config !== config);
     });
     return (
       simulation.isAllUp &&
@@ -236,12 +267,15 @@ export class Scene {
   #observed(agent: NodeAgent, restartDelayMs: () => number): NodeAgent {
     return {
       ...agent,
-      configure: (caller, configuration, limits) => {
+      configure: async (caller, configuration, limits) => {
         const files = toConfigureRequest(configuration).files?.items ?? [];
         const sent = (suffix: string) => files.find(({ path }) => path.endsWith(suffix))?.content.toString();
         const content = { config: sent(paths.config), password: sent(paths.password) };
         this.observer.onConfigure(caller.identity, caller.runId, content);
-        return agent.configure(caller, configuration, limits);
+        return await agent.configure(caller, configuration, limits).catch((error: unknown) => {
+          if (isRejection(error)) this.observer.onRejected(caller.identity, caller.runId);
+          throw error;
+        });
       },
       restart: async (caller, splay, limits) => {
         await sleep(this.simulation.clock, restartDelayMs(), limits.signal);
@@ -249,4 +283,10 @@ export class Scene {
       },
     };
   }
+}
+
+function isRejection(error: unknown): boolean {
+  return (
+    error instanceof NodeCallError && 'code' in error.failure && error.failure.code === 'INVALID_ARGUMENT'
+  );
 }

@@ -20,6 +20,21 @@ export const situations = [
   'a process is killed between a publication and its event',
   'a process is killed before a stored change has published',
   'the other member takes over a change',
+  'a change updates a machine that arrived after its review',
+  'a change leaves out a node that became outdated after its review',
+  "a change leaves out a node whose helper's reply has changed",
+  "a change leaves out a node whose helper's reply has lost its files",
+  'a node rejects the payload of a change',
+  'a change configures a waiting machine',
+  'a change without updates fails on a waiting machine',
+  'a change succeeds although a waiting machine has gone',
+  'a waiting machine causes an automatic undo',
+  'a freeze is refused without a flag',
+  'a freeze prevents an automatic undo without --allow-deferred',
+  'an automatic undo brings back a freeze',
+  'an automatic undo ends a freeze',
+  'a forced change is undone automatically',
+  'an absent node receives a change after the undo of a later one',
 ] as const;
 
 export type Situation = (typeof situations)[number];

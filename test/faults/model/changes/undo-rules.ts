@@ -1,7 +1,12 @@
-// Checks the revision to which an undo goes back, and that an automatic undo happens exactly when it should.
+// Checks the revision to which an undo goes back, that an automatic undo happens exactly when it should, and that
+// each change names what it takes back or brings back.
 
-import { isSame, profileOf, type Revision } from './content.js';
-import { type Intent, type Ledger, nameOf, reloadMs } from './ledger.js';
+import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.js';
+import { failsOn, hasProfile, isSame, profileOf, type Revision } from './content.js';
+import { reportedFailures } from './failure-rules.js';
+import { type Delivery, type Intent, type Ledger, nameOf, reloadMs } from './ledger.js';
+
+const wouldFreeze = 'the replaced revision would defer a configured node';
 
 /** Checks a revision that the site advises or publishes as the undo of a change. */
 export function checkUndoTarget(ledger: Ledger, change: Intent, target: Revision): void {
@@ -39,6 +44,16 @@ export function checkAutomaticUndo(ledger: Ledger, undo: Intent, change: Intent)
     `the automatic undo of ${nameOf(change)} does not return to the replaced revision`,
   );
   ledger.reach('a change is undone automatically');
+  ledger.reach(
+    'an automatic undo brings back a freeze',
+    newlyFrozen(change.revision, undo.revision).length > 0,
+  );
+  ledger.reach('an automatic undo ends a freeze', newlyFrozen(undo.revision, change.revision).length > 0);
+  ledger.reach('a forced change is undone automatically', change.options.force);
+  ledger.reach(
+    'a waiting machine causes an automatic undo',
+    ledger.failedWith(change.revisionId).length === 0,
+  );
   ledger.reach('a change is undone automatically after a takeover', change.wasTakenOver === true);
 }
 
@@ -50,12 +65,50 @@ export function checkMissingUndo(ledger: Ledger, change: Intent): void {
     .some(({ hook, content }) => hook?.hasPassed === false && content.password?.includes('bad'));
   ledger.reach('a secret fails a change that asked for an undo', secretFails);
   const isDoubtful = change.stoppedAt !== undefined || ledger.isDisturbedSince(change.at);
-  const replaced = ledger.publications.at(-2)?.intent.revisionId;
+  const replaced = ledger.publications.at(-2)?.intent;
+  const obstacle = obstacleOf(ledger, change, (revisionId) => ledger.failedWith(revisionId));
+  ledger.reach('a freeze prevents an automatic undo without --allow-deferred', obstacle === wouldFreeze);
   ledger.require(
     isDoubtful ||
-      ledger.hasEverFailed(replaced) ||
-      obstacleOf(ledger, change, (revisionId) => ledger.failedWith(revisionId)) !== undefined,
+      ledger.hasEverFailed(replaced?.revisionId) ||
+      (replaced !== undefined && isDoubtfulForMachines(ledger, change, replaced)) ||
+      obstacle !== undefined,
     `${nameOf(change)} has failed on its content, and was not undone`,
+  );
+}
+
+/** Checks the freezes that a published change lists, and the changes that it withdraws. */
+export function checkNamedEffects(ledger: Ledger, change: Intent, listed: ListedChange): void {
+  const index = ledger.publications.findIndex(({ intent }) => intent === change);
+  const replaced = ledger.publications[index - 1]?.intent.revision;
+  if (replaced === undefined) return;
+  const expectNames = (what: string, named: readonly string[] = [], actual: readonly string[]) =>
+    ledger.require(
+      named.toSorted().join() === actual.toSorted().join(),
+      `${nameOf(change)} names [${named}] as ${what} instead of [${actual}]`,
+    );
+  expectNames('frozen', listed.frozen?.first, newlyFrozen(replaced, change.revision));
+  expectNames('unfrozen', listed.unfrozen?.first, newlyFrozen(change.revision, replaced));
+  const withdrawn = change.undo ? ledger.withdrawnBy(change).map(({ intent }) => intent.id) : [];
+  expectNames('withdrawn', listed.undo?.withdraws, withdrawn);
+}
+
+/** Returns the nodes that `after` defers, and `before` does not. */
+export function newlyFrozen(before: Revision, after: Revision): string[] {
+  return after.frozen.filter((identity) => !before.frozen.includes(identity));
+}
+
+/** Returns true if the replaced revision is no better for a new machine, or would take the profile of one that is booting. */
+function isDoubtfulForMachines(ledger: Ledger, change: Intent, replaced: Intent): boolean {
+  const losesProfile = ({ identity, hook }: Delivery) =>
+    hook?.hasPassed !== false &&
+    hasProfile(change.revision, identity) &&
+    !hasProfile(replaced.revision, identity);
+  const failsToo = ({ identity }: Delivery) => failsOn(identity, ledger.wanted(replaced.revision, identity));
+  return (
+    ledger.deliveries.some(losesProfile) ||
+    ledger.failedMachinesOf(change).some(failsToo) ||
+    ledger.failedMachinesOf(replaced).length > 0
   );
 }
 
@@ -82,7 +135,8 @@ function hasFailed(ledger: Ledger, change: Intent): boolean {
   const firstNodes = failed.filter(
     (each) => each === tried.find(({ identity }) => profileOf(identity) === profileOf(each.identity)),
   );
-  return firstNodes.length > 0 || failed.length >= change.options.maxFailures;
+  const machines = reportedFailures(ledger, change).filter(({ update }) => update === undefined);
+  return firstNodes.length > 0 || failed.length + machines.length >= change.options.maxFailures;
 }
 
 /** Returns why the change must not be undone automatically now, if it must not. */
@@ -96,7 +150,8 @@ function obstacleOf(
   const failed = failedWith(change.revisionId);
   if (!change.options.undoOnFailure) return 'nobody asked for that';
   if (ledger.current !== change || replaced === undefined) return 'it is not the latest publication';
-  if (ledger.failedWith(change.revisionId).length === 0) return 'no hook has failed';
+  if (ledger.failedWith(change.revisionId).length === 0 && ledger.failedMachinesOf(change).length === 0)
+    return 'no hook has failed';
   if ((change.stoppedAt ?? now) < now) return 'it was stopped';
   if (ledger.isDisturbedSince(now + 1, 'PAUSE')) return 'the site is paused';
   if (ledger.isDisturbedSince(change.at, 'RESTORE')) return 'the store was restored';
@@ -104,10 +159,16 @@ function obstacleOf(
   const lacksReplaced = (identity: string) =>
     !isSame(ledger.onDisk(identity), ledger.wanted(replaced.revision, identity));
   if (failedWith(replaced.revisionId).some(lacksReplaced)) return 'the replaced revision has failed too';
-  if (replaced.revision.frozen.some((identity) => !change.revision.frozen.includes(identity)))
-    return 'the replaced revision would defer a configured node';
+  if (!change.allowDeferred && newlyFrozen(change.revision, replaced.revision).length > 0) return wouldFreeze;
+  const losesProfile = (identity: string) =>
+    hasProfile(change.revision, identity) &&
+    !hasProfile(replaced.revision, identity) &&
+    ledger.onDisk(identity).config === change.revision[profileOf(identity)];
+  if ([...ledger.confirmedAt.keys()].some(losesProfile)) return 'a configured node would lose its profile';
   const isReloading = now - (ledger.secrets.at(-1)?.at ?? 0) < reloadMs;
   const unproven = failed.find((identity) => {
+    // A node that is frozen again keeps its files.
+    if (replaced.revision.frozen.includes(identity)) return false;
     const installed = ledger.onDisk(identity);
     const wanted = ledger.wanted(replaced.revision, identity);
     return isReloading ? installed.config !== wanted.config : !isSame(installed, wanted);
