@@ -316,6 +316,7 @@ export const runFailures = {
   PROVISIONING_ENABLED: {
     meaning: 'the configuration would leave the node in provisioning mode',
     remedy: step('EDIT', 'Make SOURCE set "plugin.choria.server.provision": "false"'),
+    provesFailure: true,
   },
   RESTARTED_UNCONFIGURED: {
     meaning: 'the node restarted but is still in provisioning mode',
@@ -490,6 +491,13 @@ export const causes = {
     source: 'PROFILE',
   },
   HELPER_REFUSED: { ...refusal, meaning: 'the helper refuses it', refines: 'NODE_REFUSED', source: 'HELPER' },
+  CONFIGURATION_REJECTED: {
+    meaning: 'the node rejected its configuration',
+    remedy: step('EDIT', 'Correct the field that the message names in SOURCE, or prepare the node for it'),
+    refines: 'RPC_FAILED',
+    isAfterDelivery: true,
+    provesFailure: true,
+  },
   CUT_OFF: {
     meaning: 'the change cut it off from the site',
     remedy: step(
@@ -666,6 +674,12 @@ const byCode: ReadonlyMap<string, Cause> = new Map(Object.entries(causes));
 export function findCause(code = '', exact = ''): Cause | undefined {
   const refined = byCode.get(exact);
   return refined?.refines === code ? refined : byCode.get(code);
+}
+
+/** See {@link Cause.provesFailure}. A more exact cause can add the proof, or take it away by its effect on rollouts. */
+export function provesFailure(reason: string, cause?: string): boolean {
+  const exact = findCause(reason, cause);
+  return exact?.rollout === undefined && (exact?.provesFailure ?? findCause(reason)?.provesFailure) === true;
 }
 
 /** See {@link Cause.isWithdrawn}. */

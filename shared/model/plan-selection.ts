@@ -1,7 +1,14 @@
 // Decides which nodes a plan selects. The provisioner applies it; a client does so only for an older provisioner.
 
 export type LeftOutReason =
-  'UNCHANGED' | 'MODIFIED' | 'REFUSED' | 'PROFILE_LOST' | 'SECRET_MISSING' | 'FROZEN' | 'NOT_CHANGED';
+  | 'UNCHANGED'
+  | 'MODIFIED'
+  | 'REFUSED'
+  | 'PROFILE_LOST'
+  | 'SECRET_MISSING'
+  | 'FROZEN'
+  | 'HELPER'
+  | 'NOT_CHANGED';
 
 export interface PlannedResult {
   /** The name of a PlanResult. */

@@ -21,7 +21,8 @@ import { commitArgument, publishingOff, revisionArgument, withRevisionErrors } f
 import { paceArguments } from './rollout-service.js';
 import { served } from './rpcs.js';
 
-const maxSkipped = 100_000;
+const maxNames = 100_000;
+const maxTitleLength = 200;
 
 const changeArgument = z.string().max(64, 'is too long: expected the ID of a change');
 
@@ -29,7 +30,7 @@ const optionsSchema = z
   .object({
     filter: nodeFilterArgument,
     from: z.literal('').or(identityArgument),
-    skipped: choices(identityArgument, maxSkipped),
+    skipped: choices(identityArgument, maxNames),
     ...paceArguments,
     batchPercent: z.number().min(0).max(100),
     force: z.boolean(),
@@ -43,12 +44,23 @@ const optionsSchema = z
     path: ['undoOnFailure'],
     error: 'cannot be set for an undo',
   })
-  .transform(({ filter, from, skipped, wait, allowBreaking, allowDeferred, undo, ...options }) => ({
+  .transform(({ filter, from, skipped, wait, allowBreaking, undo, ...options }) => ({
     scope: { filter, from, skipped: new Set<string>(skipped) },
     options: { ...options, waitMs: wait },
     allowBreaking,
-    allowDeferred,
     undo,
+  }));
+
+const lineArgument = z
+  .string()
+  .default('')
+  .transform((text) => storableText(text.trim().split(/[\r\n]/, 1)[0] ?? '', maxTitleLength) || undefined);
+
+const reviewedSchema = z
+  .object({ identities: choices(identityArgument, maxNames), plannedAt: z.date() })
+  .transform(({ identities, plannedAt }) => ({
+    names: new Set<string>(identities),
+    at: plannedAt.getTime(),
   }));
 
 const draftSchema = z.object({
@@ -61,6 +73,9 @@ const applySchema = draftSchema.extend({
   base: z.string(),
   commit: commitArgument,
   isUndo: z.boolean(),
+  title: lineArgument,
+  author: lineArgument,
+  reviewed: reviewedSchema.optional(),
 });
 const idSchema = z.object({ id: changeArgument });
 
@@ -95,9 +110,10 @@ export function changeService(changes: Changes | undefined, log: Logger): Served
         const page = { after: pageToken, isFull: full, timeoutMs: planTimeoutMs(call) };
         return toWireReview(await site.review({ revision, ...options }, page, signal));
       })(call, callback),
-    applyChange: handler(applySchema, async (site, { options, ...request }, context) => {
+    applyChange: handler(applySchema, async (site, { options, reviewed, ...request }, context) => {
       const by = storableText(callerOf(context), 255);
-      return { change: toWireChange(await site.apply({ ...request, ...options, by }, context.signal)) };
+      const draft = { ...request, ...options, scope: { ...options.scope, reviewed }, by };
+      return { change: toWireChange(await site.apply(draft, context.signal)) };
     }),
     getChange: handler(idSchema, async (site, { id }) => {
       const history = await site.history();

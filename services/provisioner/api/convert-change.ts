@@ -41,6 +41,11 @@ export function toWireChange(change: ListedChange, advised?: FoundUndo): Change 
     undoneBy: change.undoneBy ?? '',
     undoRevision: advised?.target.id ?? '',
     undoFailedOn: advised?.failedOn ?? '',
+    title: change.title,
+    author: change.author,
+    machines: change.machines,
+    frozen: change.frozen,
+    unfrozen: change.unfrozen,
   };
 }
 
@@ -57,8 +62,9 @@ export function toWireReview({
   withFindings,
   leftOut,
   matching,
+  plannedAt,
   ...page
-}: ChangePage): PlanChangeResponse {
+}: ChangePage & { readonly plannedAt: number }): PlanChangeResponse {
   const { nodes } = page;
   const listed = nodes.filter(({ stage }) => stage === undefined);
   return {
@@ -73,5 +79,6 @@ export function toWireReview({
     booting: selected.filter(({ stage }) => stage === 'BOOTING').map(({ identity }) => identity),
     leftOut,
     matching,
+    plannedAt: new Date(plannedAt),
   };
 }

@@ -68,7 +68,10 @@ describe('an encoded event', () => {
   // The content of NODE_CHANGED is the envelope's node.
   it.each(full.filter(({ type }) => type !== 'NODE_CHANGED'))(
     'fills every field of its details: $type',
-    (sample) => {
+    (released) => {
+      // The released samples keep their bytes, so a later field is added here.
+      const sample =
+        released.type === 'UPDATE_FINISHED' ? { ...released, cause: 'CONFIGURATION_REJECTED' } : released;
       const fields = Object.entries(roundTrip(sample).details?.value ?? {});
       expect(fields).not.toEqual([]);
       expect(fields.filter(([, value]) => isEmpty(value))).toEqual([]);

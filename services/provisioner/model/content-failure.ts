@@ -4,7 +4,8 @@ import { findCause } from '../../../shared/model/causes.js';
 import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { currentFallback } from './agent-upgrade.js';
 import { lastFailedUpdate } from './failed-update.js';
-import { installedRun, type NodeRecord, type RecordedUpdate } from './node-record.js';
+import { installedRun, lastFinishedRun, type NodeRecord, type RecordedUpdate } from './node-record.js';
+import { rejectionCause } from './outcome.js';
 
 export type ContentFailure = Pick<
   RecordedUpdate,
@@ -39,14 +40,11 @@ export function workingRevision(record: NodeRecord): string | undefined {
   return withoutSecrets((hasFallenBack ? record.previousRevision : record.revision) ?? '') || undefined;
 }
 
-function failedFirstConfiguration({
-  state,
-  rollbacks,
-  reason,
-  revision,
-}: NodeRecord): ContentFailure | undefined {
-  if (state === 'SHUT_DOWN' || rollbacks === undefined || !revision) return undefined;
-  return { runId: rollbacks.runId, reason, revision };
+function failedFirstConfiguration(record: NodeRecord): ContentFailure | undefined {
+  const { state, rollbacks, reason, cause, revision } = record;
+  const runId = cause === rejectionCause ? lastFinishedRun(record)?.runId : rollbacks?.runId;
+  if (state === 'SHUT_DOWN' || runId === undefined || !revision) return undefined;
+  return { runId, reason, revision };
 }
 
 /** Returns true if a failure counts against its content even after the node's record has dropped it. */

@@ -287,6 +287,7 @@ type EventDetails =
       readonly state: 'SENT' | 'UNCHANGED' | 'FAILED';
       /** Empty unless the state is FAILED. */
       readonly reason: string;
+      readonly cause?: string | undefined;
       readonly message: string;
       /** Empty unless the state is UNCHANGED and a profile replied. */
       readonly profile: string;

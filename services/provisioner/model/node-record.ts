@@ -69,7 +69,7 @@ export interface RecordedUpdate extends UpdateRequest {
   readonly unprovenSince?: number | undefined;
   /** Empty unless the state is FAILED. */
   readonly reason: string;
-  readonly failureCause?: ActivationCause | undefined;
+  readonly failureCause?: string | undefined;
   readonly message: string;
 }
 
@@ -151,6 +151,9 @@ export interface MissedUpdate {
   /** When the rollout started. */
   readonly at: number;
   readonly force: boolean;
+  /** The planned content, and the revision that was in use when the node returned. An undo of that revision delivers it. */
+  readonly fingerprint?: string | undefined;
+  readonly revisionInUse?: string | undefined;
 }
 
 /** The last failed renewal that included a credential. */

@@ -15,6 +15,9 @@ export const refusalReason = 'NODE_REFUSED';
 
 export type RefusalReason = typeof refusalReason;
 
+/** Refines RPC_FAILED if the node has found its configuration invalid. */
+export const rejectionCause = 'CONFIGURATION_REJECTED';
+
 /** Why a run failed. Stable: operators and programs match on it. */
 export type FailureReason = keyof typeof runFailures;
 
@@ -68,7 +71,12 @@ export type Outcome =
       readonly message: string;
       readonly retryAfterMs: number | undefined;
     }
-  | { readonly kind: 'FAILED'; readonly reason: FailureReason; readonly message: string }
+  | {
+      readonly kind: 'FAILED';
+      readonly reason: FailureReason;
+      readonly cause?: typeof rejectionCause;
+      readonly message: string;
+    }
   /** The last sighting was too old to act on. */
   | { readonly kind: 'SKIPPED_STALE'; readonly message: string }
   /** The node rebooted, or another provisioner took it over with a higher fence. */

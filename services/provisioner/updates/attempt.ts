@@ -8,7 +8,7 @@ import type { Outcome } from '../model/outcome.js';
 import type { Update } from './steps/update-run.js';
 
 export type Finish = Pick<EventOf<'UPDATE_FINISHED'>, 'state'> &
-  Partial<Pick<EventOf<'UPDATE_FINISHED'>, 'reason' | 'message' | 'profile' | 'revision'>>;
+  Partial<Pick<EventOf<'UPDATE_FINISHED'>, 'reason' | 'cause' | 'message' | 'profile' | 'revision'>>;
 
 export interface Attempt {
   /** The result if no other attempt follows. */
@@ -85,6 +85,7 @@ function finishOf(outcome: Outcome, kind: Update['kind'], awaitsCheckIn: boolean
     case 'PROVISIONED':
       return { state: 'SENT' };
     case 'FAILED':
+      return { ...failed(outcome.reason, outcome.message), ...(outcome.cause && { cause: outcome.cause }) };
     case 'REFUSED':
       return failed(outcome.reason, outcome.message);
     case 'DEFERRED':

@@ -5,6 +5,8 @@ import type { ProfileSize } from './sizes.js';
 
 export interface PublicationStatus {
   readonly publishedBy: string;
+  /** The latest publication's revision, and the ID of its change. */
+  readonly latest?: { readonly revision: string; readonly change: string } | undefined;
   /** True if the store was restored since the revision was published. */
   readonly isRestored: boolean;
 }

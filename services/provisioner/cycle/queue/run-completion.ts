@@ -173,5 +173,5 @@ function provisionedMessage(unsettled: boolean, incompleteRun: RecordedRun | und
 
 function causeOf({ outcome, profile }: RunResult): string | undefined {
   if (outcome.kind === 'REFUSED') return profile ? 'PROFILE_REFUSED' : 'HELPER_REFUSED';
-  return outcome.kind === 'DEFERRED' ? outcome.cause : undefined;
+  return outcome.kind === 'DEFERRED' || outcome.kind === 'FAILED' ? outcome.cause : undefined;
 }

@@ -2,6 +2,7 @@
 
 import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import { PresenceProbe } from '../../cycle/node-client/presence.js';
 import type { RenewalSite } from '../../model/renewal-cause.js';
 import { SiteWatch } from '../../monitoring/diagnosis/site-watch.js';
@@ -140,6 +141,11 @@ export function createRolloutSite(
     storedRecords: (identities) => storedRecords(base, later, identities),
     store: rollouts,
     noteMissed: (identity, missedUpdate) => records.update(identity as Identity, () => ({ missedUpdate })),
+    publishedBy: (revision) => {
+      const latest = base.profiles?.status.publication?.latest;
+      return latest?.revision === withoutSecrets(revision) ? latest.change : undefined;
+    },
+    failedProfiles: () => results.failedProfiles(),
     noteFailure: (identity, runId) => results.noteUpdate(identity, runId),
     presence: new PresenceProbe({ ...runtime, ...timeouts, dial, tunnels }),
     evaluator: planner.evaluator,

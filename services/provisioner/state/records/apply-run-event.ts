@@ -117,7 +117,7 @@ function resultOf(record: NodeRecord, event: EventOf<'RUN_FINISHED'>, message: s
       return { state: 'REFUSED', reason: event.reason, cause: event.cause, message };
     case 'FAILED':
     case 'UPGRADE_FAILED':
-      return failed(event.reason, message);
+      return failed(event.reason, message, event.cause);
     case 'SKIPPED_STALE':
       return record.reason === '' ? gone : { state: idleState(record) };
     case 'SUPERSEDED':

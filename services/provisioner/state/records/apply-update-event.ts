@@ -62,7 +62,11 @@ export function updated(
       // The node's report can arrive before the run ends.
       if (run?.state !== 'PENDING') return undefined;
       return {
-        ...moved(event.state, { reason: event.reason, message: event.message }),
+        ...moved(event.state, {
+          reason: event.reason,
+          message: event.message,
+          ...(event.cause && { failureCause: event.cause }),
+        }),
         // The operator has accepted the node's configuration, even if it is that of an old snapshot.
         ...(event.state === 'UNCHANGED' &&
           !event.renewal && { ...source(event), lastDelivered: record.installation?.configurationId }),

@@ -1,6 +1,6 @@
 // Decides whether a failed change is undone without an operator.
 
-import { findCause } from '../../../../shared/model/causes.js';
+import { provesFailure } from '../../../../shared/model/causes.js';
 import { shortRevision } from '../../../../shared/model/profiles-revision.js';
 import { changeIdOf, type Publication } from '../revisions/revision-store.js';
 import type { Rollout } from '../rollouts/rollout.js';
@@ -15,11 +15,15 @@ export type UndoDecision = { readonly target: Publication } | { readonly decline
 
 const failureStops: readonly string[] = ['FIRST_NODE_FAILED', 'MAX_FAILURES'];
 
-/** Returns why an ended rollout starts no undo, or undefined if its failures have ended it, or would have if any node were left. */
-export function whyNotFailed({ isStopped }: Change, rollout: Rollout): string | undefined {
-  const stop = rollout.state === 'FINISHED' ? failureStop(rollout) : rollout.stop;
-  if (isStopped || stop?.reason === 'OPERATOR' || rollout.resumedBy !== '')
+/** Returns why an ended change starts no undo, or undefined if its failures have ended it, or would have if any node were left. */
+export function whyNotFailed(
+  { isStopped, machines }: Change,
+  rollout: Rollout | undefined,
+): string | undefined {
+  const stop = rollout?.state === 'FINISHED' ? failureStop(rollout) : rollout?.stop;
+  if (isStopped || stop?.reason === 'OPERATOR' || rollout?.resumedBy)
     return 'an operator has stopped or resumed its rollout';
+  if (machines?.isOverLimit) return undefined;
   if (stop === undefined) return 'its failures did not reach the limit of --max-failures';
   if (['PAUSED', 'NOT_READY'].includes(stop.reason))
     return 'its rollout stopped because the site was paused or not ready';
@@ -28,7 +32,7 @@ export function whyNotFailed({ isStopped }: Change, rollout: Rollout): string | 
     : `its rollout stopped for another reason (${stop.reason})`;
 }
 
-/** Call it once the change's rollout has ended in failure. @throws the store's error */
+/** Call it once the change has ended in failure. @throws the store's error */
 export async function decideUndo(
   context: Pick<ChangeContext, 'publisher' | 'isPaused'>,
   finder: Pick<UndoFinder, 'failedWith' | 'failedNodes' | 'hasFailed' | 'find'>,
@@ -42,7 +46,7 @@ export async function decideUndo(
     return { declined: 'another revision has been published since' };
   if (context.isPaused()) return { declined: 'the site is paused' };
   const failed = await finder.failedWith(change.revision);
-  if (!failed.some((node) => provesFailure(node, change)))
+  if (!change.machines?.failed && !failed.some((node) => isProof(node, change)))
     return {
       declined:
         'no node has shown that the content is at fault, so the cause may be an outage or a fault of the node',
@@ -72,9 +76,9 @@ export async function decideUndo(
   return { target: replaced };
 }
 
-function provesFailure({ failure }: FailedNode, change: Change): boolean {
-  const { reason, rollout, requestedAt = 0 } = failure;
+function isProof({ failure }: FailedNode, change: Change): boolean {
+  const { reason, failureCause, rollout, requestedAt = 0 } = failure;
   const predatesChange = rollout !== change.rollout && requestedAt < change.startedAt;
   if (predatesChange) return false;
-  return findCause(reason)?.provesFailure === true;
+  return provesFailure(reason, failureCause);
 }

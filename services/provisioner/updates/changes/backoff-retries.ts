@@ -1,8 +1,9 @@
-// Ends the backoff of a new machine whose configuration has failed, once the profiles would give it other content.
+// Ends the backoff of a new machine that has failed or that the helper defers, once the profiles would give it other content.
 
 import { LRUCache } from 'lru-cache';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { RecordOf } from '../../model/node-record.js';
+import { lastFinishedRun } from '../../model/node-record.js';
 import type { Planner } from '../plan/planner.js';
 
 export interface BackoffRetriesOptions {
@@ -25,13 +26,15 @@ export class BackoffRetries {
     const { recordOf, planner } = this.#options;
     const record = recordOf(identity);
     const revision = this.#options.revision();
-    if (!record?.revision || record.revision === revision || this.#retried.get(identity) === revision)
-      return false;
+    if (record === undefined || this.#retried.get(identity) === revision) return false;
+    const isDeferred = lastFinishedRun(record)?.cause === 'HELPER_DEFERRED';
+    if (!isDeferred && (!record.revision || record.revision === revision)) return false;
     // If the store fails, the backoff runs its course.
     const verdict = await planner()
       .firstConfiguration(record)
       .catch(() => undefined);
     if (verdict === undefined || verdict.result === 'UNCHANGED') return false;
+    if (isDeferred && verdict.reason === 'HELPER_NOT_CALLED') return false;
     this.#retried.set(identity, revision);
     return true;
   }

@@ -1,27 +1,31 @@
 // Drives one change from its publication to its result. Every step can be repeated by the member that takes over.
 //
 // A change is stored as PUBLISHING before its revision becomes current. It is SELECTING while its nodes are planned and
-// its rollout is started, ROLLING until that rollout ends, and then ENDED. For example, a member crashes between
-// storing a change and publishing it. The next driver finds the change in PUBLISHING, ensures that the publication can
+// its rollout is started, ROLLING until that rollout has ended and no waiting machine is awaited, and then ENDED. For example,
+// a member crashes between storing a change and publishing it. The next driver finds the change in PUBLISHING, ensures that the publication can
 // no longer arrive, and deletes the change.
 
 import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { v7 } from 'uuid';
 import { sleep } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { shortChange } from '../../../../shared/model/change-id.js';
+import { count } from '../../../../shared/text.js';
 import { ControlError } from '../../model/control-error.js';
 import { isRestoredSince } from '../../model/restored.js';
 import { SelectionError } from '../../monitoring/selection/selector.js';
 import { isActive, type Rollout } from '../rollouts/rollout.js';
+import { draining } from '../rollouts/transitions.js';
 import { decideUndo, whyNotFailed } from './automatic-undo.js';
-import type { Change } from './change.js';
-import { hasPublished, readChanges, resultOfRollout } from './change-history.js';
+import type { Change, Machines } from './change.js';
+import { hasPublished, ownResult, publishedBy, readChanges } from './change-history.js';
 import type { ChangeContext } from './context.js';
 import { withdrawalTo } from './publications.js';
 import { selectNodes } from './select-nodes.js';
 import { BreakageError, type ChangeRequest } from './start-change.js';
 import type { UndoFinder } from './undo.js';
+import { WaitingMachines } from './waiting-machines.js';
 
 export interface DriverContext extends ChangeContext {
   readonly finder: UndoFinder;
@@ -44,6 +48,7 @@ export class ChangeDriver {
   readonly #context: DriverContext;
   readonly #id: string;
   #isAnnounced = false;
+  #machines: WaitingMachines | undefined;
   /** Monotonic milliseconds. */
   #refusedAt: number | undefined;
 
@@ -79,21 +84,54 @@ export class ChangeDriver {
     if (isRestoredSince(change.storeId, rolloutSite.storeId())) {
       const stop = { reason: 'RESTORED', message: 'no rollout was started, because the store was restored' };
       await this.#end(rollout ? {} : { stop, rollout: undefined });
-    } else if (change.phase === 'PUBLISHING') {
-      await this.#announce(change);
-      await this.#save((it) => ({ ...it, phase: 'SELECTING' }));
-    } else if (rollout === undefined) {
-      await (change.phase === 'SELECTING' ? this.#startRollout(change) : this.#end({}));
-    } else if (change.phase === 'SELECTING') {
-      // A request to stop that comes after this check finds the rollout itself.
-      if ((await this.#readAsDriver()).isStopped) await this.#context.rollouts.stop(rollout.id, change.by);
-      await this.#save((it) => ({ ...it, phase: 'ROLLING' }));
-    } else if (isActive(rollout)) {
-      return false;
-    } else {
-      await this.#finish(change, rollout);
+      return true;
     }
-    return true;
+    switch (change.phase) {
+      case 'PUBLISHING':
+        await this.#announce(change);
+        await this.#save((it) => ({ ...it, phase: 'SELECTING' }));
+        return true;
+      case 'SELECTING':
+        await (rollout === undefined ? this.#startRollout(change) : this.#beginRolling(rollout));
+        return true;
+      default: {
+        const current = await this.#followMachines(change, rollout);
+        if (current.machines?.awaited || (rollout && isActive(rollout))) return false;
+        await this.#finish(current, rollout);
+        return true;
+      }
+    }
+  }
+
+  async #beginRolling(rollout: Rollout): Promise<void> {
+    const { isStopped, by } = await this.#readAsDriver();
+    // A request to stop that comes after this check finds the rollout itself.
+    if (isStopped) await this.#context.rollouts.stop(rollout.id, by);
+    await this.#save((it) => ({ ...it, phase: 'ROLLING' }));
+  }
+
+  /** Stores the results of the waiting machines, and stops the rollout if their failures reach the limit. */
+  async #followMachines(change: Change, rollout: Rollout | undefined): Promise<Change> {
+    const { store, rolloutSite } = this.#context;
+    const stored = change.machines;
+    if (!stored?.awaited) return change;
+    this.#machines ??= new WaitingMachines(rolloutSite, await store.machinesOf(change), stored);
+    let machines = await this.#machines.poll(change);
+    const { failed, configured, awaited, unfinished } = machines;
+    // Like the first node of a profile, a machine needs no second failure unless another one has accepted the revision.
+    const limit = configured === 0 ? 1 : change.options.maxFailures - (rollout?.failures ?? 0);
+    const isOverLimit = failed > 0 && failed >= limit;
+    if (isOverLimit && rollout !== undefined) {
+      const stop = {
+        reason: configured === 0 ? 'FIRST_NODE_FAILED' : 'MAX_FAILURES',
+        message: failureText(machines),
+      };
+      await rolloutSite.store.change(rollout.id, (it) => (isActive(it) ? draining(it, stop) : it));
+    }
+    // An undo must not wait for the remaining machines.
+    if (isOverLimit || change.isStopped || (rollout?.stop && !isActive(rollout)))
+      machines = { ...machines, awaited: 0, unfinished: unfinished + awaited, isOverLimit };
+    return isDeepStrictEqual(machines, stored) ? change : await this.#save((it) => ({ ...it, machines }));
   }
 
   /** Returns true if the change has published. Otherwise it ensures that it never will, and deletes it. */
@@ -108,13 +146,20 @@ export class ChangeDriver {
     return false;
   }
 
-  async #finish(change: Change, rollout: Rollout): Promise<void> {
-    const failed = await this.#context.results.failedIn([rollout]);
-    const result = failed.length > 0 ? 'FAILED' : resultOfRollout(rollout);
-    if (!change.options.undoOnFailure) return await this.#end({ result });
+  async #finish(change: Change, rollout: Rollout | undefined): Promise<void> {
+    const { machines } = change;
+    const failed = rollout === undefined ? [] : await this.#context.results.failedIn([rollout]);
+    const result = failed.length > 0 ? 'FAILED' : ownResult(change, rollout);
+    // Released commands learn of a failure without a rollout only from this.
+    const stop =
+      rollout === undefined && machines?.failed
+        ? { reason: 'FIRST_CONFIGURATION_FAILED', message: failureText(machines) }
+        : undefined;
+    if (!change.options.undoOnFailure) return await this.#end({ result, stop });
     const why = whyNotFailed(change, rollout);
-    if (why === undefined) await this.#end({ result, undoDeclined: await this.#undo(change) });
-    else await this.#end({ result, undoDeclined: rollout.counts.FAILED > 0 ? why : undefined });
+    const hasFailures = Boolean(rollout?.counts.FAILED || machines?.failed);
+    if (why === undefined) await this.#end({ result, stop, undoDeclined: await this.#undo(change) });
+    else await this.#end({ result, stop, undoDeclined: hasFailures ? why : undefined });
   }
 
   async #announce({ id, by, revision, previousRevision, commit, undo }: Change): Promise<void> {
@@ -136,12 +181,16 @@ export class ChangeDriver {
   }
 
   async #startRollout(change: Change): Promise<void> {
+    const { store, rolloutSite } = this.#context;
     try {
       refuseIfStopped(change);
+      await this.#markWithdrawn(change);
       const { request, ...summary } = await selectNodes(this.#context, change);
       const rollout = request && v7();
-      const saved = await this.#save((it) => ({ ...it, ...summary, rollout }));
-      if (request === undefined || rollout === undefined) return await this.#end({});
+      const machines = awaitedMachines((await store.machinesOf(change)).size, rolloutSite.clock.now());
+      const phase = request === undefined ? 'ROLLING' : 'SELECTING';
+      const saved = await this.#save((it) => ({ ...it, ...summary, rollout, machines, phase }));
+      if (request === undefined || rollout === undefined) return;
       refuseIfStopped(saved);
       await this.#context.rollouts.start({ ...request, id: rollout, change: change.id }, change.by);
     } catch (error) {
@@ -152,6 +201,16 @@ export class ChangeDriver {
       const stop = { reason: error.reason, message: `no rollout was started: ${error.message}` };
       await this.#end({ stop, rollout: undefined });
     }
+  }
+
+  /** Marks the rollouts of the changes that an undo withdraws. They then need no follow-up, and hold back no earlier update. */
+  async #markWithdrawn({ undo }: Change): Promise<void> {
+    if (undo === undefined) return;
+    const { revisions, rolloutSite } = this.#context;
+    const history = await revisions.history();
+    for (const rollout of await rolloutSite.store.list())
+      if (rollout.operation === 'UPDATE' && undo.withdraws.includes(publishedBy(history, rollout) ?? ''))
+        await rolloutSite.store.change(rollout.id, (it) => ({ ...it, isWithdrawn: true }));
   }
 
   /** Returns why the change is not undone, if it is not. */
@@ -174,6 +233,8 @@ export class ChangeDriver {
         base: history.version,
         isUndo: true,
         allowBreaking: false,
+        // The nodes' assessments may not show the freeze yet.
+        unfrozen: change.frozen,
         scope: { filter: {}, from: '', withdrawn: withdrawalTo(history, target).revisions },
         options: { ...change.options, force: false, undoOnFailure: false },
       };
@@ -194,9 +255,10 @@ export class ChangeDriver {
   }
 
   async #end(fields: Partial<Change>): Promise<void> {
-    const { log } = this.#context;
+    const { store, log } = this.#context;
     const { id, result, stop, undoDeclined } = await this.#save((it) => ({
       ...it,
+      machines: it.machines && { ...it.machines, awaited: 0 },
       ...fields,
       phase: 'ENDED',
     }));
@@ -206,6 +268,7 @@ export class ChangeDriver {
       log.warn(ended, `${name} has failed, and was not undone: ${undoDeclined}`);
     else if (stop !== undefined) log.warn(ended, `${name} has ended: ${stop.message}`);
     else log.info(ended, `${name} has ended`);
+    await store.deleteNames({ id });
   }
 
   /** @throws FencedError unless this process still drives the change */
@@ -226,6 +289,16 @@ export class ChangeDriver {
     if (change === undefined) throw new FencedError();
     return change;
   }
+}
+
+function awaitedMachines(awaited: number, since: number): Machines | undefined {
+  if (awaited === 0) return undefined;
+  return { since, awaited, configured: 0, failed: 0, unfinished: 0, skipped: 0, failures: [] };
+}
+
+function failureText({ failed, failures }: Machines): string {
+  const others = failed > 1 ? ` and ${count(failed - 1, 'other machine')}` : '';
+  return `the first configuration failed on ${failures[0]?.identity}${others}`;
 }
 
 function refuseIfStopped({ isStopped }: Change): void {

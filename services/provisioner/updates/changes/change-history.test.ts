@@ -5,7 +5,7 @@ import { readChanges } from './change-history.js';
 import { ContentResults, type ContentResultsOptions } from './content-results.js';
 
 const revision = 'bbbbbbbbbbbbbbbb';
-const change = { id: 'c1', phase: 'ENDED', publication: 'NEW', revision, startedAt: 1 };
+const change = { id: 'c1', phase: 'ENDED', publication: 'NEW', revision, startedAt: 1, title: 'Edit' };
 
 function rollout(startedAt: number, identity: string, result: 'FAILED' | 'SUCCEEDED', content = revision) {
   const counts = { FAILED: 0, SUCCEEDED: 0, UNFINISHED: 0, [result]: 1 };
@@ -28,7 +28,7 @@ async function resultWith(
   } as unknown as ContentResultsOptions);
   const { changes } = await readChanges({
     store: { list: async () => [{ ...change, rollout: rollouts.at(-1)?.id }] },
-    revisions: { history: async () => ({ publications: [] }) },
+    revisions: { history: async () => ({ publications: [{ id: revision, at: 1, prefix: 'c1' }] }) },
     rolloutSite: { store: { list: async () => rollouts } },
     results: {
       failedIn: results.failedIn.bind(results),

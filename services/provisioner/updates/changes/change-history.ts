@@ -1,16 +1,18 @@
 // Lists the site's changes with their results. A publication without a stored change is listed as one too.
 
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { quote } from '../../../../shared/text.js';
+import { shortChange } from '../../../../shared/model/change-id.js';
+import { count, quote } from '../../../../shared/text.js';
 import { ControlError } from '../../model/control-error.js';
 import { changeIdOf, type History, type Publication } from '../revisions/revision-store.js';
 import { isActive, type Rollout } from '../rollouts/rollout.js';
 import { type Change, type ChangeResult, excerptOf } from './change.js';
+import { inferPublication } from './compat/older-links.js';
 import type { ChangeContext } from './context.js';
 
 type Sources = Pick<ChangeContext, 'store' | 'revisions' | 'rolloutSite' | 'results'>;
 
 export interface ListedChange extends Omit<Change, 'options' | 'scope' | 'driver' | 'storeId' | 'base'> {
+  readonly title: string;
   readonly result: ChangeResult;
   readonly options?: Change['options'];
   /** The nodes on which its content has failed in a stored rollout, even if they have other content now. */
@@ -24,9 +26,21 @@ export interface ChangeHistory extends History {
   readonly changes: readonly ListedChange[];
 }
 
-type Known = Omit<ListedChange, 'result' | 'undoneBy' | 'failedNodes'> & Pick<Change, 'result'>;
+type Known = Omit<ListedChange, 'title' | 'result' | 'undoneBy' | 'failedNodes'> &
+  Pick<Change, 'title' | 'result'>;
 
 const minPrefixLength = 4;
+const idSuffix = /^([0-9a-f]{16}(?=-[0-9a-f]{8}$)|[0-9a-f]{4,}(?=-dirty$)).*/;
+
+/** The IDs by which a change is found, in order of precedence. */
+const idsOfChange: readonly ((change: ListedChange) => string | undefined)[] = [
+  ({ id }) => id,
+  ({ rollout }) => rollout,
+  ({ revision, publication }) => (publication === 'NEW' ? revision : undefined),
+  // An undo has the commit of the change that it goes back to.
+  ({ commit, publication, undo }) => (publication === 'NEW' && undo === undefined ? commit : undefined),
+];
+
 const endedBeforeFailure = 'it had already stopped or ended when the failure became known';
 
 /** @throws the store's error */
@@ -51,17 +65,24 @@ export async function readChanges({
   );
   // A node can report its failure after the rollout has ended.
   const failing = new Set((await results.failedUpdates()).map(({ failure }) => failure.rollout));
-  const changes = known.map(async (change, index) => {
-    const replacedAt = known.slice(0, index).findLast(({ publication }) => publication === 'NEW')?.startedAt;
-    const rollouts = rolloutsOf(change, updates, failing, replacedAt);
+  const changes = known.map(async (change) => {
+    const rollouts = rolloutsOf(change, updates, failing, history);
     const own = rollouts.find(({ id }) => id === change.rollout);
     const failedNodes = await results.failedIn(rollouts);
     const rolloutIds = [change.rollout ?? [], rollouts.map(({ id }) => id)].flat();
-    const hasFailed = failedNodes.length > 0 || rolloutIds.some((id) => failing.has(id));
-    const undoneBy = undoOf(change, known)?.id;
+    const hasFailed =
+      failedNodes.length > 0 || Boolean(change.machines?.failed) || rolloutIds.some((id) => failing.has(id));
+    const continues =
+      change.publication === 'NEW'
+        ? undefined
+        : (change.continues ?? inferPublication(history.publications, change));
+    // A change that published nothing is undone together with the publication that it has continued.
+    const undoneBy = known.find(({ undo }) => undo?.withdraws.includes(continues ?? change.id))?.id;
     const lacksUndo = change.options?.undoOnFailure && change.phase === 'ENDED' && hasFailed && !undoneBy;
     return {
       ...change,
+      title: titleOf(change, known),
+      continues,
       rollout: change.phase === 'ENDED' ? change.rollout : own?.id,
       result: resultOf(change, rollouts, hasFailed),
       failedNodes,
@@ -79,39 +100,43 @@ export function hasPublished({ id, publication, storeId }: Change, history: Hist
 }
 
 /**
- * @param typed the beginning of the ID of a change or, failing that, of its revision
+ * @param typed the beginning of the ID of a change or, failing that, of its rollout, its revision or its commit
  * @throws ControlError
  */
 export function findChange({ changes }: ChangeHistory, typed: string): ListedChange {
   const prefix = typed.trim().toLowerCase();
-  const advice = '"slipway profiles history" lists the changes';
-  const byId = changes.filter(({ id }) => id.startsWith(prefix));
-  const byRevision = changes.filter(
-    ({ revision, publication }) => publication === 'NEW' && revision.startsWith(prefix),
-  );
-  const [found] = [...byId, ...byRevision];
+  const refuse = (problem: string) =>
+    new ControlError(
+      'NOT_FOUND',
+      'CHANGE_NOT_FOUND',
+      `${problem}; "slipway profiles history" lists the changes`,
+    );
   if (prefix.length < minPrefixLength)
-    throw new ControlError(
-      'NOT_FOUND',
-      'CHANGE_NOT_FOUND',
-      `there is no change ${quote(typed)}, because an ID has at least ${minPrefixLength} characters; ${advice}`,
+    throw refuse(
+      `there is no change ${quote(typed)}, because an ID has at least ${minPrefixLength} characters`,
     );
-  if (found === undefined)
-    throw new ControlError('NOT_FOUND', 'CHANGE_NOT_FOUND', `there is no change ${quote(typed)}; ${advice}`);
-  if (
-    byId.length > 1 ||
-    (byId.length === 0 && byRevision.some(({ revision }) => revision !== found.revision))
-  )
-    throw new ControlError(
-      'NOT_FOUND',
-      'CHANGE_NOT_FOUND',
-      `several changes start with ${quote(typed)}; ${advice}`,
-    );
-  return found;
+  for (const idOf of idsOfChange) {
+    const matches = changes.filter((change) => matchesId(idOf(change), prefix));
+    const [newest] = matches;
+    if (newest === undefined) continue;
+    if (matches.every((change) => idOf(change) === idOf(newest))) return newest;
+    throw refuse(`several changes start with ${quote(typed)}`);
+  }
+  throw refuse(`there is no change ${quote(typed)}`);
+}
+
+/** JSON prints a revision with the digest of its secrets, and views shorten the commit before `-dirty`. */
+function matchesId(id: string | undefined, prefix: string): boolean {
+  return id !== undefined && (id.startsWith(prefix) || id.startsWith(prefix.replace(idSuffix, '$1')));
+}
+
+/** Returns the ID of the change that has published the rollout's revision. */
+export function publishedBy({ publications }: History, rollout: Rollout): string | undefined {
+  return rollout.publishedBy ?? inferPublication(publications, rollout);
 }
 
 /** Returns the result of a change with this rollout, provided that its content has not failed. */
-export function resultOfRollout(rollout: Rollout): ChangeResult {
+function resultOfRollout(rollout: Rollout): ChangeResult {
   const { state, counts } = rollout;
   if (isActive(rollout)) return 'RUNNING';
   if (state === 'STOPPED' || counts.FAILED > 0 || counts.UNFINISHED > 0) return 'INCOMPLETE';
@@ -126,37 +151,55 @@ function rolloutsOf(
   change: Known,
   updates: readonly Rollout[],
   failing: ReadonlySet<string | undefined>,
-  replacedAt = Number.POSITIVE_INFINITY,
+  history: History,
 ): Rollout[] {
-  const later = updates.filter(
-    ({ revision, startedAt }) =>
-      withoutSecrets(revision) === change.revision && startedAt >= change.startedAt && startedAt < replacedAt,
-  );
+  const later = updates.filter((rollout) => publishedBy(history, rollout) === change.id);
   const content = change.plannedRevision ?? later.at(-1)?.revision;
   const hasSucceeded = (rollout: Rollout) =>
     resultOfRollout(rollout) === 'SUCCEEDED' && !failing.has(rollout.id);
   const isRelated = (rollout: Rollout) =>
-    change.publication === 'NEW' &&
-    later.includes(rollout) &&
-    (rollout.revision === content || hasSucceeded(rollout));
+    later.includes(rollout) && (rollout.revision === content || hasSucceeded(rollout));
   return updates.filter((each) => each.id === change.rollout || isRelated(each));
 }
 
 function resultOf(change: Known, rollouts: readonly Rollout[], hasFailed: boolean): ChangeResult {
   const own = rollouts.find(({ id }) => id === change.rollout);
-  if (own ? isActive(own) : change.phase !== 'ENDED') return 'RUNNING';
+  const isAwaiting = change.phase !== 'ENDED' && (own === undefined || Boolean(change.machines?.awaited));
+  if (isAwaiting || (own && isActive(own))) return 'RUNNING';
   const stored = change.result ?? (change.stop ? 'INCOMPLETE' : 'NO_UPDATES');
-  const results = [...rollouts.map(resultOfRollout), ...(own ? [] : [stored])];
+  const results = [
+    ...rollouts.map((each) => (each === own ? ownResult(change, own) : resultOfRollout(each))),
+    ...(own ? [] : [stored]),
+  ];
   if (hasFailed || results.includes('FAILED')) return 'FAILED';
   return results.find((result) => result !== 'NO_UPDATES') ?? 'NO_UPDATES';
 }
 
-/** A change that published nothing is undone together with the publication that it has continued. */
-function undoOf(change: Known, newestFirst: readonly Known[]): Known | undefined {
-  const published = newestFirst
-    .slice(newestFirst.indexOf(change))
-    .find(({ publication }) => publication === 'NEW');
-  return newestFirst.find(({ undo }) => undo?.withdraws.includes(published?.id ?? change.id));
+/** Returns the result of a change's own rollout and waiting machines, provided that no update has failed on its content. */
+export function ownResult(
+  { machines, leftOut }: Pick<Change, 'machines' | 'leftOut'>,
+  rollout: Rollout | undefined,
+): ChangeResult {
+  if (machines?.failed) return 'FAILED';
+  if (machines?.unfinished || leftOut?.unreviewed) return 'INCOMPLETE';
+  const result = rollout === undefined ? 'NO_UPDATES' : resultOfRollout(rollout);
+  return result === 'NO_UPDATES' && machines?.configured ? 'SUCCEEDED' : result;
+}
+
+/** Describes a change whose caller gave it no title. */
+function titleOf(
+  { title, undo, publication, previousRevision, files }: Known,
+  known: readonly Known[],
+): string {
+  if (title) return title;
+  const undone = known.find(({ id }) => id === undo?.of);
+  if (undone !== undefined) return `Undo "${titleOf({ ...undone, undo: undefined }, known)}"`;
+  if (undo !== undefined) return `Undo change ${shortChange(undo.of)}`;
+  if (publication === 'NONE') return 'Update nodes';
+  if (publication === 'CONFIRMED') return 'Publish the current profiles again';
+  if (previousRevision === '') return 'Publish the first profiles';
+  const others = files.count > 1 ? ` and ${count(files.count - 1, 'other file')}` : '';
+  return files.count === 0 ? 'Publish the profiles' : `Edit ${files.first[0]}${others}`;
 }
 
 function asChange(publication: Publication, previous: Publication | undefined): Known {

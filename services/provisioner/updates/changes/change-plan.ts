@@ -3,7 +3,7 @@
 import type { LeftOutReason } from '../../../../shared/model/plan-selection.js';
 import type { Planner, PlanPage } from '../plan/planner.js';
 import type { NodePlan } from '../plan/verdict.js';
-import { type ChangeOptions, type LeftOut, noneLeftOut } from './change.js';
+import { addLeftOut, type ChangeOptions, type LeftOut, noneLeftOut } from './change.js';
 import type { Scope } from './scope.js';
 
 export interface ChangePlan extends Pick<ChangeOptions, 'force' | 'allowRemoval'> {
@@ -38,6 +38,7 @@ const counters: Readonly<Record<LeftOutReason, readonly (keyof LeftOut)[]>> = {
   PROFILE_LOST: ['profileLost'],
   SECRET_MISSING: ['secretMissing'],
   FROZEN: ['frozen'],
+  HELPER: ['helper'],
 };
 
 /** @throws SelectionError; the store's error; the signal's reason if it is aborted */
@@ -46,25 +47,27 @@ export async function planPage(plan: ChangePlan, after: string, signal: AbortSig
   const flags = { force, allowRemoval, reuseAssessments: true, change: isFull ? 'FULL' : 'BRIEF' } as const;
   const page = await planner.page({ ...flags, filter: {}, after, limit: pageSize, timeoutMs }, signal);
   const active = page.nodes.filter(({ stage }) => stage !== 'RETIRED');
-  const inScope = await scope.among(active);
+  const placements = await scope.among(active);
   const selected: NodePlan[] = [];
   const outOfScope: string[] = [];
   const leftOut = noneLeftOut();
   for (const node of active) {
     const { identity, stage, leftOutReason } = node;
-    const isConfirmed = stage === undefined || stage === 'CURRENT';
-    if (!inScope.has(identity)) {
+    const isConfirmed = stage === undefined || stage === 'CURRENT' || stage === 'HELPER';
+    if (!placements.has(identity)) {
       if (leftOutReason === undefined) outOfScope.push(identity);
     } else if (leftOutReason === undefined) {
-      if (page.updatesEnabled) selected.push(node);
+      if (!page.updatesEnabled) continue;
+      if (placements.get(identity) === 'IN_SCOPE') selected.push(node);
+      else addLeftOut(leftOut, { unreviewed: 1 });
     } else
       for (const counter of isConfirmed ? counters[leftOutReason] : (['unconfirmed'] as const))
-        leftOut[counter] += 1;
+        addLeftOut(leftOut, { [counter]: 1 });
   }
   const withFindings = active
-    .filter(({ identity, findings }) => findings.length > 0 && inScope.has(identity))
+    .filter(({ identity, findings }) => findings.length > 0 && placements.has(identity))
     .map(({ identity }) => identity);
-  return { ...page, selected, outOfScope, withFindings, leftOut, matching: inScope.size };
+  return { ...page, selected, outOfScope, withFindings, leftOut, matching: placements.size };
 }
 
 /** Yields every page. @throws as {@link planPage} does */

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { Space } from '../../state/store/space.js';
 import { type Change, changeSchema } from './change.js';
+import type { ScopeOptions } from './scope.js';
 
 export const scopePageSchema = z.array(z.string());
 
@@ -13,7 +14,7 @@ const namesPerPage = 500;
 export class ChangeStore {
   /** Keyed by the change's ID. */
   readonly #changes: Space<Change>;
-  /** Has the keys `ID/N`, in which N is the page's number. */
+  /** Has the keys `ID/N`, `ID/skipped/N` and `ID/machines/N`, in which N is the page's number. */
   readonly #scopes: Space<string[]>;
 
   constructor(store: KeyedStore) {
@@ -21,28 +22,59 @@ export class ChangeStore {
     this.#scopes = new Space(store, 'change-scopes', scopePageSchema);
   }
 
-  /**
-   * Returns undefined if the ID is taken. The change comes first, so that a crash leaves no page without one.
-   *
-   * @param names replace the filter of its scope
-   */
-  async create(given: Change, names: readonly string[] | undefined): Promise<Change | undefined> {
-    const namePages = names && Math.ceil(names.length / namesPerPage);
-    const change = names ? { ...given, scope: { ...given.scope, filter: {}, namePages } } : given;
+  /** Returns undefined if the ID is taken. The change comes first, so that a crash leaves no page without one. */
+  async create(
+    given: Omit<Change, 'scope'>,
+    { reviewed, skipped = new Set(), ...scope }: ScopeOptions,
+    machines: readonly string[],
+  ): Promise<Change | undefined> {
+    const lists = { '': [...(reviewed?.names ?? [])], 'skipped/': [...skipped], 'machines/': machines };
+    // A list of identities can exceed the limit on a value, and the review has shown each of them.
+    const since = scope.filter.identities === undefined ? reviewed?.at : undefined;
+    const named = {
+      filter: {},
+      namePages: pageCount(lists['']),
+      arrivals: since === undefined ? undefined : { filter: scope.filter, since },
+    };
+    const change: Change = {
+      ...given,
+      scope: { ...scope, ...(reviewed && named), skippedPages: pageCount(lists['skipped/']) },
+      machinePages: pageCount(machines),
+    };
     if (!(await this.#changes.at(change.id).create(change))) return undefined;
-    for (let page = 0; page < (namePages ?? 0); page++) {
-      const value = names?.slice(page * namesPerPage, (page + 1) * namesPerPage) ?? [];
-      await this.#scopes.at(`${change.id}/${page}`).create(value);
-    }
+    for (const [list, names] of Object.entries(lists))
+      for (let page = 0; page < pageCount(names); page++) {
+        const value = names.slice(page * namesPerPage, (page + 1) * namesPerPage);
+        await this.#scopes.at(`${change.id}/${list}${page}`).create(value);
+      }
     return change;
   }
 
-  async names({ id, scope: { namePages } }: Change): Promise<Set<string> | undefined> {
-    if (namePages === undefined) return undefined;
+  /** Returns the scope that was passed to {@link create}. */
+  async scopeOf({
+    id,
+    scope: { namePages, skippedPages, arrivals, ...scope },
+  }: Change): Promise<ScopeOptions> {
+    const skipped = await this.#names(`${id}/skipped/`, skippedPages);
+    if (namePages === undefined) return { ...scope, skipped };
+    const reviewed = { names: await this.#names(`${id}/`, namePages), at: arrivals?.since };
+    return { ...scope, filter: arrivals?.filter ?? {}, skipped, reviewed };
+  }
+
+  machinesOf({ id, machinePages }: Change): Promise<Set<string>> {
+    return this.#names(`${id}/machines/`, machinePages);
+  }
+
+  /** Call it once the change has ended, because the names grow with the fleet. */
+  deleteNames({ id }: Pick<Change, 'id'>): Promise<void> {
+    return this.#scopes.deleteAll(`${id}/`);
+  }
+
+  async #names(prefix: string, pages = 0): Promise<Set<string>> {
     const names = new Set<string>();
-    for (let page = 0; page < namePages; page++) {
-      const stored = await this.#scopes.at(`${id}/${page}`).get();
-      if (stored === undefined) throw new Error(`page ${page} of the scope of change ${id} is missing`);
+    for (let page = 0; page < pages; page++) {
+      const stored = await this.#scopes.at(`${prefix}${page}`).get();
+      if (stored === undefined) throw new Error(`the page ${prefix}${page} of a change's names is missing`);
       for (const name of stored) names.add(name);
     }
     return names;
@@ -61,7 +93,11 @@ export class ChangeStore {
   }
 
   async delete({ id }: Change): Promise<void> {
-    await this.#scopes.deleteAll(`${id}/`);
+    await this.deleteNames({ id });
     await this.#changes.at(id).delete();
   }
+}
+
+function pageCount(names: readonly string[]): number {
+  return Math.ceil(names.length / namesPerPage);
 }

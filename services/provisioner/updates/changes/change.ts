@@ -17,13 +17,20 @@ const leftOutSchema = z.object({
   profileLost: number,
   secretMissing: number,
   frozen: number,
+  helper: number.optional(),
+  unreviewed: number.optional(),
 });
 
+const filterSchema = z.custom<NodeSelection>((value) => typeof value === 'object' && value !== null);
+
 const scopeSchema = z.object({
-  filter: z.custom<NodeSelection>((value) => typeof value === 'object' && value !== null),
+  filter: filterSchema,
   from: text,
-  /** If set, the names in this many pages replace `filter`. */
+  /** If set, the reviewed names in this many pages replace `filter`. */
   namePages: number.optional(),
+  /** With `namePages`: the filter for the machines that have arrived since the review, and the time of that. */
+  arrivals: z.object({ filter: filterSchema, since: number }).optional(),
+  skippedPages: number.optional(),
   /** For an undo: the withdrawn revisions, each with the time from which a node's receipt of it counts. */
   withdrawn: z.record(text, number).optional(),
 });
@@ -37,6 +44,21 @@ const optionsSchema = z.object({
   force: z.boolean(),
   allowRemoval: z.boolean(),
   undoOnFailure: z.boolean(),
+  /** A node that the revision defers does not count as broken. */
+  allowDeferred: z.boolean().optional(),
+});
+
+const machinesSchema = z.object({
+  /** When the wait began. */
+  since: number,
+  awaited: number,
+  configured: number,
+  failed: number,
+  unfinished: number,
+  skipped: number,
+  failures: z.array(z.object({ identity: text, reason: text, message: text })),
+  /** True if the failures have ended the change. */
+  isOverLimit: z.boolean().optional(),
 });
 
 export const changeSchema = z.object({
@@ -56,6 +78,10 @@ export const changeSchema = z.object({
   by: text,
   startedAt: number,
   commit: text,
+  title: text.optional(),
+  author: text.optional(),
+  /** Unless `publication` is NEW: the ID of the change that has published the revision. */
+  continues: text.optional(),
   scope: scopeSchema,
   options: optionsSchema,
   /** Set if the change is an undo. `withdraws` has the IDs of changes. */
@@ -75,12 +101,18 @@ export const changeSchema = z.object({
   paths: excerpt.optional(),
   leftOut: leftOutSchema.optional(),
   outOfScope: number.optional(),
+  /** The number of pages with the names of the waiting machines that the revision admits. */
+  machinePages: number.optional(),
+  machines: machinesSchema.optional(),
+  frozen: excerpt.optional(),
+  unfrozen: excerpt.optional(),
 });
 
 export type Change = Readonly<z.infer<typeof changeSchema>>;
 export type ChangeOptions = Change['options'];
 export type ChangeResult = NonNullable<Change['result']>;
 export type LeftOut = z.infer<typeof leftOutSchema>;
+export type Machines = z.infer<typeof machinesSchema>;
 export type StoredScope = Change['scope'];
 
 const excerptLength = 20;
@@ -100,4 +132,9 @@ export function noneLeftOut(): LeftOut {
     secretMissing: 0,
     frozen: 0,
   };
+}
+
+export function addLeftOut(total: LeftOut, counts: Partial<LeftOut>): void {
+  for (const key of Object.keys(counts) as (keyof LeftOut)[])
+    total[key] = (total[key] ?? 0) + (counts[key] ?? 0);
 }

@@ -11,7 +11,13 @@ import type { Rollout } from '../rollouts/rollout.js';
 import { liveInstances, watchMembers } from '../rollouts/takeover.js';
 import type { Change } from './change.js';
 import { ChangeDriver, type DriverContext } from './change-driver.js';
-import { type ChangeHistory, findChange, type ListedChange, readChanges } from './change-history.js';
+import {
+  type ChangeHistory,
+  findChange,
+  type ListedChange,
+  publishedBy,
+  readChanges,
+} from './change-history.js';
 import { type ChangePage, planPage } from './change-plan.js';
 import type { ChangeContext } from './context.js';
 import { publicationOf, type Withdrawal, withdrawalTo } from './publications.js';
@@ -20,10 +26,10 @@ import { type ChangeRequest, startChange } from './start-change.js';
 import { type FoundUndo, noUndoMessage, UndoFinder } from './undo.js';
 
 /** A change as a caller describes it. */
-export interface ChangeDraft extends Pick<ChangeRequest, 'options' | 'allowBreaking' | 'allowDeferred'> {
+export interface ChangeDraft extends Pick<ChangeRequest, 'options' | 'allowBreaking'> {
   /** The ID of a candidate. */
   readonly revision: string;
-  readonly scope: Omit<ScopeOptions, 'withdrawn' | 'names' | 'namePages'>;
+  readonly scope: Omit<ScopeOptions, 'withdrawn'>;
   /** The change to undo, or empty text. */
   readonly undo: string;
 }
@@ -79,23 +85,21 @@ export class Changes {
     draft: ChangeDraft,
     { after, ...page }: PageRequest,
     signal: AbortSignal,
-  ): Promise<ChangePage> {
-    const { publisher, nodes, planner: plannerInUse } = this.#context;
+  ): Promise<ChangePage & { readonly plannedAt: number }> {
+    const { publisher, nodes, planner: plannerInUse, rolloutSite } = this.#context;
+    const plannedAt = rolloutSite.clock.now();
     const { candidate, scope, options } = await this.#resolve(draft);
     const planner = publisher.isInUse(candidate.id) ? plannerInUse : candidate.planner;
-    return await planPage(
-      { ...options, ...page, planner, scope: new Scope(scope, nodes, candidate.data) },
-      after,
-      signal,
-    );
+    const plan = { ...options, ...page, planner, scope: new Scope(scope, nodes, candidate.data) };
+    return { ...(await planPage(plan, after, signal)), plannedAt };
   }
 
   /** Returns the change once its revision is current. If the ID is known, it returns that change. */
   async apply(
-    draft: ChangeDraft & Pick<ChangeRequest, 'id' | 'by' | 'base' | 'commit' | 'isUndo'>,
+    draft: ChangeDraft & Pick<ChangeRequest, 'id' | 'by' | 'base' | 'commit' | 'title' | 'author' | 'isUndo'>,
     signal: AbortSignal,
   ): Promise<ListedChange> {
-    const { id, by, base, commit } = draft;
+    const { id, by, base, commit, title, author } = draft;
     const { changes } = await this.history();
     const known = changes.find((each) => each.id === id);
     if (known !== undefined) return known;
@@ -107,7 +111,7 @@ export class Changes {
       );
     const resolved = await this.#resolve(draft);
     const isUndo = draft.isUndo || resolved.undo !== undefined;
-    await this.#start({ ...resolved, id, by, base, commit, isUndo }, signal);
+    await this.#start({ ...resolved, id, by, base, commit, title, author, isUndo }, signal);
     const started = (await this.history()).changes.find((each) => each.id === id);
     if (started !== undefined) return started;
     throw new ControlError(
@@ -130,21 +134,15 @@ export class Changes {
   /** Returns how to undo a rollout whose failed content is still served, or undefined if nothing is known about that. */
   async undoOfRollout(rollout: Rollout): Promise<RolloutUndo | undefined> {
     const history = await this.history();
-    // The history lists only the publication, even if a later change has continued it.
-    const published = history.changes.filter(
-      ({ revision, publication }) => publication === 'NEW' && rollout.revision.startsWith(revision),
-    );
-    // An undo can have published the revision again since.
-    const change =
-      published.find(({ id, startedAt }) => id === rollout.change || startedAt <= rollout.startedAt) ??
-      published.at(-1);
+    const id = publishedBy(history, rollout);
+    const change = history.changes.find((each) => each.id === id);
     if (change === undefined) return undefined;
     const advised = await this.advisedUndo(history, change);
     return {
       change: change.id,
       revision: advised?.target.id,
       failedOn: advised?.failedOn,
-      declined: history.changes.find(({ id }) => id === rollout.change)?.undoDeclined,
+      declined: history.changes.find((each) => each.id === rollout.change)?.undoDeclined,
     };
   }
 
@@ -153,8 +151,10 @@ export class Changes {
     const { finder } = this.#context;
     // Going back further from a revision that an admin went back to needs a decision of theirs.
     if (publicationOf(history, change)?.isUndo) return undefined;
-    if (!(await finder.failedWith(change.revision)).some(({ servedBy }) => servedBy !== undefined))
-      return undefined;
+    const failed = await finder.failedWith(change.revision);
+    const hasFailedMachine =
+      Boolean(change.machines?.failed) && history.publications[0]?.id === change.revision;
+    if (!hasFailedMachine && !failed.some(({ servedBy }) => servedBy !== undefined)) return undefined;
     const found = await finder.find(history, change);
     return 'target' in found && !isSpent(history, change, found.target) ? found : undefined;
   }
@@ -173,12 +173,10 @@ export class Changes {
 
   async #resolve(
     draft: ChangeDraft,
-  ): Promise<
-    Pick<ChangeRequest, 'candidate' | 'scope' | 'options' | 'allowBreaking' | 'allowDeferred' | 'undo'>
-  > {
-    const { scope, options, allowBreaking, allowDeferred } = draft;
+  ): Promise<Pick<ChangeRequest, 'candidate' | 'scope' | 'options' | 'allowBreaking' | 'undo'>> {
+    const { scope, options, allowBreaking } = draft;
     const candidate = this.#context.publisher.candidate(draft.revision);
-    if (draft.undo === '') return { candidate, scope, options, allowBreaking, allowDeferred };
+    if (draft.undo === '') return { candidate, scope, options, allowBreaking };
     const { change, target, withdrawal } = await this.#undoOf(await this.history(), draft.undo);
     if (target.id !== candidate.id)
       throw new ControlError(

@@ -8,6 +8,7 @@ import { startOfRun } from '../../../../shared/model/identity.js';
 import { type ContentFailure, contentFailureOf, isLastingFailure } from '../../model/content-failure.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
 import type { NodeRecord } from '../../model/node-record.js';
+import { rejectionCause } from '../../model/outcome.js';
 import { hasServiceFinding, serviceProblemsOf } from '../../model/service-problems.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { type Listed, Space } from '../../state/store/space.js';
@@ -62,7 +63,8 @@ export class ContentResults implements EventSink {
 
   /** Must receive each event after the records. */
   publish(event: ProvisioningEvent): void {
-    if (!failureEvents.includes(event.type) || !('identity' in event)) return;
+    const isRejection = event.type === 'RUN_FINISHED' && event.cause === rejectionCause;
+    if (!(isRejection || failureEvents.includes(event.type)) || !('identity' in event)) return;
     const record = this.#options.ownRecord(event.identity);
     if (record !== undefined) void this.adopt([record]);
   }

@@ -15,10 +15,8 @@ export function publicationOf(
   { publications }: ChangeHistory,
   change: ListedChange,
 ): Publication | undefined {
-  return (
-    publications.find((each) => changeIdOf(each) === change.id) ??
-    publications.find(({ id, at }) => id === change.revision && at <= change.startedAt)
-  );
+  const id = change.publication === 'NEW' ? change.id : change.continues;
+  return publications.find((each) => changeIdOf(each) === id);
 }
 
 /** Returns the publications of other revisions before the change, newest first. */

@@ -1,26 +1,37 @@
-// Decides which nodes a change may update.
+// Decides which nodes a change may update. The review and the selection of the rollout's nodes both use it.
+//
+// The review applies the filter. The change then stores the names that the review has shown, because its publication can
+// alter what the filter matches. Afterwards, the filter admits only machines that have arrived since. For example, the
+// review of `--profile web` shows web-1. web-2 then boots with the old revision, and a new fact outdates web-3. The change
+// updates web-1 and web-2, and reports web-3 as unreviewed.
 
 import type { Identity } from '../../../../shared/model/identity.js';
 import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
 import { quote } from '../../../../shared/text.js';
 import { columnName, columnProblem, type DataTable } from '../../content/profiles/data-table.js';
 import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.js';
+import { isPlanned, parseFingerprint } from '../../model/fingerprint.js';
 import { isOpen, type NodeRecord } from '../../model/node-record.js';
-import { needsDiagnosis } from '../../monitoring/selection/own-nodes.js';
 import { rowMatcherOf } from '../../monitoring/selection/row-matcher.js';
 import { type NodeSelector, SelectionError } from '../../monitoring/selection/selector.js';
 import type { NodePlan } from '../plan/verdict.js';
 import type { StoredScope } from './change.js';
 
-export interface ScopeOptions extends StoredScope {
-  /** If set, no other name is in scope. */
-  readonly names?: ReadonlySet<string> | undefined;
-  readonly skipped?: ReadonlySet<string>;
+export interface ScopeOptions extends Omit<StoredScope, 'namePages' | 'skippedPages' | 'arrivals'> {
+  readonly skipped?: ReadonlySet<string> | undefined;
+  readonly reviewed?: Reviewed | undefined;
 }
 
-type ScopedNode = Pick<NodePlan, 'identity' | 'stage' | 'profile'>;
+export interface Reviewed {
+  readonly names: ReadonlySet<string>;
+  /** When the review began, in Unix milliseconds. If it is undefined, no other node is in scope. */
+  readonly at: number | undefined;
+}
 
-const pageSize = 1_000;
+/** UNREVIEWED: the node matches the filter, but the review did not show it. */
+export type Placement = 'IN_SCOPE' | 'UNREVIEWED';
+
+type ScopedNode = Pick<NodePlan, 'identity' | 'stage' | 'profile' | 'fingerprint'>;
 
 /** Methods reject with a SelectionError or the store's error. */
 export class Scope {
@@ -44,53 +55,75 @@ export class Scope {
     this.#matchesRow = rowMatcherOf(conditions, data);
   }
 
-  /** Returns the names of the nodes that are in scope. Accepts up to 1,000 nodes. */
-  async among(nodes: readonly ScopedNode[]): Promise<Set<string>> {
-    const { profiles, ...others } = this.#options.filter;
-    // A record has no profile until its first run has ended.
-    const booting = nodes.filter(
-      ({ stage, profile = '' }) => stage === 'BOOTING' && profiles?.includes(profile),
-    );
-    return new Set([
-      ...(await this.#matching(nodes, this.#options.filter)),
-      ...(await this.#matching(booting, others)),
-    ]);
-  }
-
-  /** Returns the matching names if they must be stored: the publication changes what the filter matches, or it has lists of names. */
-  async namesToStore(): Promise<string[] | undefined> {
-    const { filter, skipped } = this.#options;
-    if (!needsDiagnosis(filter) && filter.identities === undefined && !skipped?.size) return undefined;
-    const names: string[] = [];
-    for (let after = ''; ;) {
-      const page = await this.#nodes.list({ ...filter, data: undefined }, after, pageSize);
-      names.push(...page.map(({ identity }) => identity).filter((identity) => this.#matchesName(identity)));
-      if (page.length < pageSize) return names;
-      after = page.at(-1)?.identity ?? '';
+  /** Returns the placement of each node that is not outside the scope. Accepts up to 1,000 nodes. */
+  async among(nodes: readonly ScopedNode[]): Promise<Map<string, Placement>> {
+    const { filter, reviewed } = this.#options;
+    const placements = new Map<string, Placement>();
+    const others: ScopedNode[] = [];
+    for (const node of nodes.filter(({ identity }) => this.#mayMatch(identity))) {
+      if (reviewed?.names.has(node.identity)) placements.set(node.identity, 'IN_SCOPE');
+      else if (reviewed === undefined || reviewed.at !== undefined) others.push(node);
     }
+    // A record has no profile until its first run has ended.
+    const booting = others.filter(
+      ({ stage, profile = '' }) => stage === 'BOOTING' && filter.profiles?.includes(profile),
+    );
+    const matching = [
+      ...(await this.#matching(others, filter)),
+      ...(await this.#matching(booting, { ...filter, profiles: undefined })),
+    ];
+    for (const [node, record] of matching) {
+      const placement = this.#place(node, record);
+      if (placement !== undefined) placements.set(node.identity, placement);
+    }
+    return placements;
   }
 
-  async #matching(nodes: readonly ScopedNode[], filter: StoredScope['filter']): Promise<string[]> {
-    const { withdrawn } = this.#options;
-    const identities = nodes
-      .map(({ identity }) => identity)
-      .filter((identity) => this.#matchesName(identity));
-    const { data: _data, identities: _identities, labels = {}, ...others } = filter;
-    const needsRecords =
-      withdrawn !== undefined ||
-      Object.keys(labels).length > 0 ||
-      Object.values(others).some((value) => value !== undefined);
-    if (identities.length === 0 || !needsRecords) return identities;
-    const records = await this.#nodes.list({ ...others, labels, identities }, '', identities.length);
-    const received = records.filter((record) => withdrawn === undefined || hasReceived(record, withdrawn));
-    return received.map(({ identity }) => identity);
+  #place(node: ScopedNode, record: NodeRecord | undefined): Placement | undefined {
+    const { withdrawn, reviewed } = this.#options;
+    if (withdrawn !== undefined) {
+      if (record === undefined) return undefined;
+      if (!hasReceived(record, withdrawn) && !hasMissed(record, node, withdrawn)) return undefined;
+    }
+    if (reviewed?.at === undefined || withdrawn !== undefined) return 'IN_SCOPE';
+    const hasArrived = node.stage === 'BOOTING' || (record?.confirmed?.at ?? 0) >= reviewed.at;
+    return hasArrived ? 'IN_SCOPE' : 'UNREVIEWED';
   }
 
-  #matchesName(identity: Identity): boolean {
-    const { filter, from, names, skipped } = this.#options;
-    if (identity < from || skipped?.has(identity) || names?.has(identity) === false) return false;
+  /** Returns the nodes that match the filter. They have their records if the scope needs those. */
+  async #matching(
+    nodes: readonly ScopedNode[],
+    { data: _data, identities: _identities, labels = {}, ...others }: StoredScope['filter'],
+  ): Promise<[ScopedNode, NodeRecord | undefined][]> {
+    const { withdrawn, reviewed } = this.#options;
+    const hasConditions =
+      Object.keys(labels).length > 0 || Object.values(others).some((value) => value !== undefined);
+    const needsRecords = hasConditions || withdrawn !== undefined || reviewed !== undefined;
+    if (nodes.length === 0 || !needsRecords) return nodes.map((node) => [node, undefined]);
+    const identities = nodes.map(({ identity }) => identity);
+    const found = await this.#nodes.list({ ...others, labels, identities }, '', identities.length);
+    const records = new Map(found.map((record) => [record.identity, record]));
+    return nodes
+      .filter(({ identity }) => records.has(identity))
+      .map((node) => [node, records.get(node.identity)]);
+  }
+
+  #mayMatch(identity: Identity): boolean {
+    const { filter, from, skipped } = this.#options;
+    if (identity < from || skipped?.has(identity)) return false;
     return filter.identities?.includes(identity) !== false && this.#matchesRow(identity);
   }
+}
+
+/** Returns true if the node returned while a withdrawn revision was current, and so missed the content that it is now to get. */
+function hasMissed(
+  { missedUpdate }: NodeRecord,
+  { fingerprint }: ScopedNode,
+  withdrawn: NonNullable<StoredScope['withdrawn']>,
+): boolean {
+  const planned = parseFingerprint(missedUpdate?.fingerprint);
+  if (planned === undefined || fingerprint === undefined) return false;
+  return withoutSecrets(missedUpdate?.revisionInUse ?? '') in withdrawn && isPlanned(planned, fingerprint);
 }
 
 /** Returns true if the node has, or may have, the content of a withdrawn revision. */

@@ -7,7 +7,7 @@ import { asEstimate, formatFingerprint } from '../../model/fingerprint.js';
 import { changedPaths } from '../../model/update-changes.js';
 import { affectedRollouts } from '../revisions/affected-rollouts.js';
 import type { RolloutRequest } from '../rollouts/rollouts.js';
-import { type Change, excerptOf, type LeftOut, noneLeftOut } from './change.js';
+import { addLeftOut, type Change, excerptOf, noneLeftOut } from './change.js';
 import { planPages } from './change-plan.js';
 import type { ChangeContext } from './context.js';
 import { Scope } from './scope.js';
@@ -25,11 +25,7 @@ export async function selectNodes(context: ChangeContext, change: Change): Promi
   const { batchSize, batchPercent, maxFailures, waitMs, force, allowRemoval } = change.options;
   await awaitRevision(context, change);
   await nodes.beginSnapshot();
-  const scope = new Scope(
-    { ...change.scope, names: await store.names(change) },
-    nodes,
-    profiles.current.data,
-  );
+  const scope = new Scope(await store.scopeOf(change), nodes, profiles.current.data);
   const selected = { identities: [] as string[], fingerprints: [] as string[], profiles: [] as string[] };
   const paths = new Set<string>();
   const leftOut = noneLeftOut();
@@ -40,7 +36,7 @@ export async function selectNodes(context: ChangeContext, change: Change): Promi
     // If a secret changes meanwhile, the rollout checks each node's fingerprint.
     revision ??= page.revision;
     outOfScope += page.outOfScope.length;
-    for (const key of Object.keys(leftOut) as (keyof LeftOut)[]) leftOut[key] += page.leftOut[key];
+    addLeftOut(leftOut, page.leftOut);
     for (const node of page.selected) {
       const fingerprint = node.fingerprint ? formatFingerprint(node.fingerprint) : '';
       selected.identities.push(node.identity);

@@ -3,26 +3,37 @@
 import { count } from '../../../../shared/text.js';
 import type { Bundle } from '../../content/profiles/bundle.js';
 import { ControlError } from '../../model/control-error.js';
+import { needsDiagnosis } from '../../monitoring/selection/own-nodes.js';
 import { DamagedRevisionError } from '../revisions/archive.js';
 import type { Candidate } from '../revisions/candidate.js';
 import { revisionChanged } from '../revisions/publisher.js';
 import type { History } from '../revisions/revision-store.js';
+import { changeIdOf } from '../revisions/revision-store.js';
 import { type Change, type ChangeOptions, excerptOf } from './change.js';
 import { planPages } from './change-plan.js';
 import type { ChangeContext } from './context.js';
+import type { Reviewed } from './scope.js';
 import { Scope, type ScopeOptions } from './scope.js';
 
-export interface ChangeRequest extends Pick<Change, 'id' | 'by' | 'commit' | 'undo'> {
+export interface ChangeRequest
+  extends Pick<Change, 'id' | 'by' | 'commit' | 'title' | 'author' | 'undo' | 'unfrozen'> {
   readonly candidate: Candidate;
   /** The version of the history that was reviewed. */
   readonly base: string;
   readonly isUndo: boolean;
   readonly allowBreaking: boolean;
-  /** A node that the revision defers does not count as broken. */
-  readonly allowDeferred?: boolean | undefined;
   readonly scope: ScopeOptions;
   readonly options: ChangeOptions;
 }
+
+interface Effects extends Pick<Change, 'frozen' | 'unfrozen'> {
+  readonly reviewed: Reviewed | undefined;
+  /** Each node with its reason. */
+  readonly broken: readonly string[];
+  readonly admitted: readonly string[];
+}
+
+type Found = Record<'selected' | 'broken' | 'admitted' | 'frozen' | 'unfrozen', string[]>;
 
 const shownNames = 3;
 
@@ -37,36 +48,40 @@ export async function startChange(
   request: ChangeRequest,
   signal: AbortSignal,
 ): Promise<void> {
-  const { store, revisions, publisher, nodes, membership, rolloutSite } = context;
-  const { id, by, commit, undo, candidate, base, isUndo, options } = request;
+  const { store, revisions, publisher, membership, rolloutSite } = context;
+  const { id, by, commit, title, author, undo, candidate, base, isUndo, options } = request;
   const history = await revisions.history();
   const publication = await publisher.publicationOf(history, candidate.id);
   if (publication !== 'NONE' && history.version !== base) throw revisionChanged(history);
-  const scope = new Scope(request.scope, nodes, candidate.data);
-  const names = await scope.namesToStore();
   const files = excerptOf(await changedFiles(context, history, candidate.bundle));
-  if (publication !== 'NONE' && !request.allowBreaking) await refuseBreakage(context, request, signal);
+  const effects = await planEffects(context, request, publication !== 'NONE', signal);
+  if (!request.allowBreaking) refuseBreakage(effects.broken);
   signal.throwIfAborted();
 
-  const { filter, from, withdrawn } = request.scope;
-  const change: Change = {
+  const [current] = history.publications;
+  const change: Omit<Change, 'scope'> = {
     id,
     phase: 'PUBLISHING',
     driver: membership.self.instance,
     storeId: rolloutSite.storeId(),
     revision: candidate.id,
-    previousRevision: history.publications[0]?.id ?? '',
+    previousRevision: current?.id ?? '',
     publication,
     base,
     by,
     startedAt: rolloutSite.clock.now(),
     commit,
-    scope: { filter, from, withdrawn },
+    title,
+    author,
+    continues: publication === 'NEW' ? undefined : current && changeIdOf(current),
     options,
     undo,
     files,
+    frozen: effects.frozen,
+    unfrozen: request.unfrozen ?? effects.unfrozen,
   };
-  const stored = await store.create(change, names);
+  const scope = { ...request.scope, reviewed: effects.reviewed };
+  const stored = await store.create(change, scope, effects.admitted);
   if (stored === undefined) return;
   try {
     if (publication === 'NONE') await store.update(id, (it) => ({ ...it, phase: 'SELECTING' }));
@@ -78,19 +93,45 @@ export async function startChange(
   }
 }
 
-/** Plans again, because nodes can be provisioned during the review. */
-async function refuseBreakage(
-  { nodes }: ChangeContext,
-  { candidate: { planner }, options: { allowRemoval }, allowDeferred }: ChangeRequest,
+/** Plans again, because nodes can be provisioned during the review. If the caller sent no review, this plan is one. */
+async function planEffects(
+  { nodes, publisher, planner: plannerInUse, rolloutSite }: ChangeContext,
+  { candidate, options, scope: given }: ChangeRequest,
+  publishes: boolean,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<Effects> {
+  const scope = new Scope({ ...given, reviewed: undefined }, nodes, candidate.data);
+  const { filter, skipped, withdrawn } = given;
+  const reviewed = withdrawn === undefined ? given.reviewed : undefined;
+  // A member of 0.6.0 that takes the change over knows only the filter or the names.
+  const hasLists = filter.identities !== undefined || Boolean(skipped?.size);
+  const needsNames = reviewed === undefined && (hasLists || needsDiagnosis(filter));
+  if (!publishes && !needsNames) return { reviewed, broken: [], admitted: [] };
+
+  const at = rolloutSite.clock.now();
+  const planner = publisher.isInUse(candidate.id) ? plannerInUse : candidate.planner;
+  const found: Found = { selected: [], broken: [], admitted: [], frozen: [], unfrozen: [] };
   await nodes.beginSnapshot();
-  const scope = { among: async () => new Set<string>() };
-  const broken: string[] = [];
-  for await (const page of planPages({ planner, scope, force: false, allowRemoval }, signal))
-    for (const { identity, brokenBy } of page.nodes)
-      if (brokenBy !== undefined && !(allowDeferred && brokenBy === 'DEFERRED'))
-        broken.push(`${identity} (${brokenBy})`);
+  for await (const page of planPages({ ...options, planner, scope }, signal)) {
+    found.selected.push(...page.selected.map(({ identity }) => identity));
+    for (const { identity, brokenBy, stage, unfrozen } of page.nodes) {
+      if (stage === 'ADMITTED') found.admitted.push(identity);
+      if (unfrozen) found.unfrozen.push(identity);
+      if (brokenBy === 'DEFERRED') found.frozen.push(identity);
+      const isAllowed = brokenBy === undefined || (brokenBy === 'DEFERRED' && options.allowDeferred);
+      if (!isAllowed) found.broken.push(`${identity} (${brokenBy})`);
+    }
+  }
+  return {
+    reviewed: needsNames ? { names: new Set(found.selected), at } : reviewed,
+    broken: found.broken,
+    admitted: found.admitted,
+    frozen: found.frozen.length > 0 ? excerptOf(found.frozen) : undefined,
+    unfrozen: found.unfrozen.length > 0 ? excerptOf(found.unfrozen) : undefined,
+  };
+}
+
+function refuseBreakage(broken: readonly string[]): void {
   if (broken.length === 0) return;
   const list = broken.slice(0, shownNames).join(', ') + (broken.length > shownNames ? ', …' : '');
   throw new BreakageError(`${count(broken.length, 'configured node')}: ${list}`);

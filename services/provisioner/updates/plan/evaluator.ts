@@ -73,6 +73,8 @@ export interface EvaluatorOptions {
 export interface PlanEvaluation {
   readonly authorities: Authorities;
   readonly allowRemoval?: boolean | undefined;
+  /** Leaves out the helper's dry run for a node that the helper already serves. */
+  readonly skipsHelper?: boolean;
   /** The evaluation fills this in with the parts of the profiles that the node depends on. */
   readonly reads?: ProfileReads;
   readonly signal: AbortSignal;
@@ -204,7 +206,8 @@ export class Evaluator {
     const incomparable = whyIncomparable(match, record);
     const hasProfiles = profiles !== undefined;
     const failureIfUnmatched = allowRemoval ? undefined : profileLoss(match, record, hasProfiles);
-    const mayCallHelper = purpose === 'PLAN' && !incomparable && !failureIfUnmatched;
+    const isSkipped = evaluation.skipsHelper && !(match.profile ?? record.profile);
+    const mayCallHelper = purpose === 'PLAN' && !incomparable && !failureIfUnmatched && !isSkipped;
     const answer = await this.#ask(input, record, mayCallHelper, evaluation);
     if (answer.kind === 'FAILED') return answer.verdict;
 

@@ -67,12 +67,16 @@ function storedInputOf(delivery: Delivery | undefined, record: NodeRecord): Help
 export function stageOf(record: NodeRecord, verdict: Verdict, loadedAt: number, now: number): Stage {
   const { state, retiredAt, run, reason, cause, updatedAt } = record;
   if (retiredAt !== undefined) return 'RETIRED';
+  const isRecent = isWithin(recentMs, updatedAt, now);
+  const isNewFailure = verdict.reason === 'PROFILE_FAILED' && reason !== verdict.reason;
+  if (isNewFailure && state === 'DEFERRED' && isRecent) return 'ADMITTED';
   if (verdict.result !== 'CHANGED' && verdict.result !== 'UNKNOWN') return 'UNCONFIRMED';
   const goesToHelper = verdict.reason === 'HELPER_NOT_CALLED';
   if (state === 'RUNNING' || state === 'AWAITING_CONFIRMATION')
     return !goesToHelper && (run?.startedAt ?? 0) <= loadedAt ? 'BOOTING' : 'UNCONFIRMED';
   const obstacle = findCause(reason || lastFinishedRun(record)?.cause, cause);
   if (obstacle?.source === 'HELPER' && goesToHelper) return 'UNCONFIRMED';
-  const waitsForEdit = obstacle?.endsWithEdit || (obstacle?.isAfterDelivery && verdict.result === 'CHANGED');
-  return waitsForEdit && isWithin(recentMs, updatedAt, now) ? 'ADMITTED' : 'UNCONFIRMED';
+  const endsWithNewContent = obstacle?.isAfterDelivery || obstacle?.deferredBy === 'SOURCE';
+  const waitsForEdit = obstacle?.endsWithEdit || (endsWithNewContent && verdict.result === 'CHANGED');
+  return waitsForEdit && isRecent ? 'ADMITTED' : 'UNCONFIRMED';
 }

@@ -217,6 +217,7 @@ export class Planner {
     const evaluation: PlanEvaluation = {
       authorities,
       allowRemoval,
+      skipsHelper: change !== undefined,
       signal: AbortSignal.any([signal, pageTimeout]),
     };
     const mayReuseAssessments = reuseAssessments && !force;
@@ -261,16 +262,28 @@ export class Planner {
       // The revision in use has already admitted every machine that it can.
       return briefPlanOf(record, verdict, stage === 'ADMITTED' && !candidate ? 'UNCONFIRMED' : stage);
     }
+    const needsAttention = Boolean(installation?.modifiedCount) || hasServiceFinding(record);
+    if (this.#staysWithHelper(record, verdict))
+      return hasServiceFinding(record)
+        ? { ...nodePlanOf(record, verdict, context), leftOutReason: 'HELPER' }
+        : briefPlanOf(record, verdict, 'HELPER');
     // A pending update can already hold the content of another revision.
     const mayChange = update?.state === 'PENDING' && update.revision !== this.#revision;
     if (verdict.result === 'UNCHANGED' && mayChange)
       return nodePlanOf(record, { ...verdict, ...unknown('NODE_BUSY') }, context);
     const isUnaffected =
       verdict.result === 'UNCHANGED' && verdict.previousProfile === undefined && isUpToDate(assessment);
-    const needsAttention = Boolean(installation?.modifiedCount) || hasServiceFinding(record);
     if (detail === 'BRIEF' && isUnaffected && !context.force && !needsAttention)
       return briefPlanOf(record, { result: 'UNCHANGED' }, 'CURRENT');
     return nodePlanOf(record, verdict, context);
+  }
+
+  /** No review can show what the helper will send, so a change must not update such a node. */
+  #staysWithHelper({ profile }: NodeRecord, { reason, previousProfile, fingerprint }: Verdict): boolean {
+    if (profile || previousProfile || reason === 'PROFILE_LOST') return false;
+    // Without a stored input, only the record shows the node's source.
+    if (fingerprint === undefined) return this.#options.siteHelper !== undefined;
+    return fingerprint.source === 'helper';
   }
 
   /** Reuses the node's stored assessment if `basis` shows that it is still valid, or else evaluates the node. */

@@ -88,13 +88,14 @@ export type NodePlan = Verdict & {
 
 /**
  * CURRENT: confirmed, and unaffected by the revision. BOOTING: in a first configuration that may lack the revision.
- * ADMITTED: kept waiting by the profiles, and no longer by the revision.
+ * ADMITTED: kept waiting by the profiles, and no longer by the revision. HELPER: served by the helper before and after.
  */
-export type Stage = 'CURRENT' | 'BOOTING' | 'ADMITTED' | 'UNCONFIRMED' | 'RETIRED';
+export type Stage = 'CURRENT' | 'BOOTING' | 'ADMITTED' | 'HELPER' | 'UNCONFIRMED' | 'RETIRED';
 
 /** Returns the entry of a node that needs no diagnosis. */
 export function briefPlanOf({ identity }: NodeRecord, verdict: Verdict, stage: Stage): NodePlan {
-  const leftOutReason = stage === 'BOOTING' ? undefined : 'UNCHANGED';
+  const reason = stage === 'HELPER' ? stage : 'UNCHANGED';
+  const leftOutReason = stage === 'BOOTING' ? undefined : reason;
   return { ...verdict, identity, stage, leftOutReason, advice: '', findings: [], repeatsFailure: false };
 }
 

@@ -15,6 +15,7 @@ import { isRestoredSince } from '../../model/restored.js';
 import type { Runtime } from '../../model/runtime.js';
 import { DamagedRevisionError } from './archive.js';
 import type { History, Publication, RevisionStore } from './revision-store.js';
+import { changeIdOf } from './revision-store.js';
 
 export interface PublishedOriginOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly store: Pick<RevisionStore, 'history' | 'read'>;
@@ -51,6 +52,7 @@ export class PublishedOrigin implements ProfileOrigin {
     const latest = this.#history?.publications[0];
     return {
       publishedBy: latest?.by ?? '',
+      latest: latest && { revision: latest.id, change: changeIdOf(latest) },
       isRestored: latest !== undefined && isRestoredSince(this.#history?.logId, this.#options.logId()),
     };
   }

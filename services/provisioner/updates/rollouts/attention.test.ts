@@ -66,21 +66,30 @@ describe('a stopped rollout needs attention', () => {
     expect(await isStopped()).toBe(false);
   });
 
-  it('until a later one of its kind is large enough', async () => {
+  it('until later ones of its kind have selected all its remaining nodes', async () => {
     const { start, isStopped } = await failedUpdate();
     await start('RESTART');
+    await start('UPDATE', { identities: ['c', 'u', 'v', 'w', 'x', 'y', 'z'] });
+    expect(await isStopped()).toBe(true);
+    await start('UPDATE', { identities: ['b', 'd', 'e'] });
+    expect(await isStopped()).toBe(false);
+  });
+
+  it('even after an edit has changed what its nodes would receive', async () => {
+    const { site, start, isStopped } = await failedUpdate();
+    site.revision = 'fixed';
+    site.fingerprint = 'profile.good..';
     await start('UPDATE', { identities: ['c'] });
     expect(await isStopped()).toBe(true);
     await start('UPDATE');
     expect(await isStopped()).toBe(false);
   });
 
-  it('until any later one, once an edit has changed what its nodes would receive', async () => {
-    const { site, start, isStopped } = await failedUpdate();
-    site.revision = 'fixed';
-    site.fingerprint = 'profile.good..';
-    expect(await isStopped()).toBe(true);
-    await start('UPDATE', { identities: ['c'] });
+  it('until its change is undone', async () => {
+    const { site, read, isStopped } = await failedUpdate();
+    await site
+      .member()
+      .context.store.change((await read())?.id ?? '', (it) => ({ ...it, isWithdrawn: true }));
     expect(await isStopped()).toBe(false);
   });
 

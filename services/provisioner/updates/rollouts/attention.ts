@@ -1,6 +1,7 @@
 // Decides which rollouts need an operator. It uses only the shared stores and the profiles, so every cluster member gives
 // the same answer, also after a restart.
 
+import { LRUCache } from 'lru-cache';
 import { shortChange } from '../../../../shared/model/change-id.js';
 import { shortRevision } from '../../../../shared/model/profiles-revision.js';
 import type { ContentFailure } from '../../model/content-failure.js';
@@ -56,6 +57,8 @@ export class RolloutAttention {
   /** The latest result of {@link list}. */
   lastListed: readonly ListedRollout[] = [];
   readonly #site: AttentionSources;
+  /** A selection never changes, and views list the rollouts at every poll. */
+  readonly #selected = new LRUCache<string, ReadonlySet<string>>({ max: 2_000 });
 
   constructor(site: AttentionSources) {
     this.#site = site;
@@ -107,20 +110,34 @@ export class RolloutAttention {
     return !(await hasEditedNextNode(this.#site, rollout));
   }
 
+  /** Returns true if a remaining node still needs the operation, and no later rollout has taken that node over. */
   async #needsFollowUp(rollout: Rollout, later: readonly Rollout[]): Promise<boolean> {
     const { store, clock } = this.#site;
-    const { id, state, operation, stop, force, endedAt = 0 } = rollout;
-    if (state !== 'STOPPED' || clock.now() - endedAt >= followUpMs) return false;
-    const successors = later.filter((each) => each.operation === operation);
-    if (successors.some(({ nodes }) => nodes >= untouchedCount(rollout))) return false;
-    // After an edit, the new plan may select fewer nodes.
-    if (successors.length > 0 && (stop?.reason === 'PROFILES_CHANGED' || !(await this.canResume(rollout))))
-      return false;
-    const remaining = await this.#records(await store.identities(id, sampleOfRemaining(rollout)));
+    const { id, state, operation, force, isWithdrawn, endedAt = 0 } = rollout;
+    if (state !== 'STOPPED' || isWithdrawn || clock.now() - endedAt >= followUpMs) return false;
+    let names = await store.identities(id, sampleOfRemaining(rollout));
+    const successors = later.filter((each) => each.operation === operation && !each.isWithdrawn);
+    for (const successor of successors) {
+      const continued = await this.#continuedBy(successor, names);
+      names = names.filter((name) => !continued.has(name));
+    }
+    const remaining = await this.#records(names);
     if (operation !== 'UPDATE' || force) return remaining.some(({ retiredAt }) => retiredAt === undefined);
     return remaining.some(
       (record) => record.state === 'CONFIRMED' && !record.assessment?.isFrozen && !hasCurrentProfile(record),
     );
+  }
+
+  /** Returns those of the names that the rollout has selected. */
+  async #continuedBy(rollout: Rollout, names: readonly string[]): Promise<ReadonlySet<string>> {
+    const key = [rollout.id, ...names].join(' ');
+    const cached = this.#selected.get(key);
+    if (cached !== undefined) return cached;
+    const selected = new Set<string>();
+    for (const name of names)
+      if ((await this.#site.store.positionOf(rollout, name)) !== undefined) selected.add(name);
+    this.#selected.set(key, selected);
+    return selected;
   }
 
   async #records(identities: readonly string[]): Promise<readonly NodeRecord[]> {

@@ -14,7 +14,14 @@ import type { RolloutContext } from './context.js';
 import { maxLookahead } from './lookahead-size.js';
 import { frozenResult, skipped } from './operations.js';
 import { missedUpdateOf } from './pending-updates.js';
-import { catchUpDeadline, type NodeResult, type Rollout, untouchedCount } from './rollout.js';
+import {
+  absentPositions,
+  catchUpDeadline,
+  isActive,
+  type NodeResult,
+  type Rollout,
+  untouchedCount,
+} from './rollout.js';
 import { type SelectedNode, withAbsenceEnded } from './transitions.js';
 
 /** A node is probed for this long after each check-in. The probe makes discovery hold the stream of the next one. */
@@ -25,6 +32,11 @@ const results = {
     result: 'UNFINISHED',
     reason: 'SUPERSEDED',
     message: 'the node has returned, but a later rollout, update or provisioning takes precedence',
+  },
+  HELD_BACK: {
+    result: 'UNFINISHED',
+    reason: 'SUPERSEDED',
+    message: 'the node has returned, but a later rollout of the same content has stopped',
   },
   PLAN_CHANGED: {
     result: 'UNFINISHED',
@@ -65,7 +77,7 @@ export class CatchUp {
         const decision = await this.#decide(rollout, later, node, record);
         if (decision === 'WAIT') continue;
         const result = decision === 'UPDATE' ? undefined : results[decision];
-        if (decision === 'PLAN_CHANGED') this.#context.noteMissed(node.identity, missedUpdateOf(rollout));
+        if (decision === 'PLAN_CHANGED' || decision === 'HELD_BACK') await this.#noteMissed(rollout, node);
         await this.#readmit(rollout.id, node, result, onReopened);
       }
     }
@@ -112,12 +124,13 @@ export class CatchUp {
     record: NodeRecord,
   ): Promise<'UPDATE' | 'WAIT' | keyof typeof results> {
     const { store, evaluator } = this.#context;
-    const { identity, update } = record;
+    const { update } = record;
     const isOther = update?.rollout !== rollout.id && update?.reason !== 'UNREACHABLE';
     if (isOther && (update?.requestedAt ?? 0) > rollout.startedAt) return 'SUPERSEDED';
     const [fingerprint] = await store.fingerprints(rollout, [position]);
     const planned = parseFingerprint(fingerprint);
-    if (await this.#isRepeated(later, identity, planned)) return 'SUPERSEDED';
+    const precedence = await this.#precedence(later, record, planned);
+    if (precedence !== undefined) return precedence;
     const isUnknown = planned?.digest === '' || planned?.digest === failedDryRun.digest;
     const actual = await evaluator.fingerprint(record, planned?.source === 'helper' && !isUnknown);
     if (actual?.digest === frozen.digest) return 'FROZEN';
@@ -127,18 +140,37 @@ export class CatchUp {
     return isSame ? 'UPDATE' : 'PLAN_CHANGED';
   }
 
-  /** An earlier rollout of the same content would otherwise bypass the stop and the limits of a later one. */
-  async #isRepeated(
+  /**
+   * Keeps an earlier rollout from bypassing the limits of a later one that has the same content for the node. The earlier
+   * one waits while the later one may still update the node. If the later one has ended without doing so, it holds the node
+   * back only if an operator has stopped it, or the node's profile has failed. Its undo lifts that.
+   */
+  async #precedence(
     later: readonly Rollout[],
-    identity: string,
+    { identity, profile = '' }: NodeRecord,
     planned: Fingerprint | undefined,
-  ): Promise<boolean> {
-    for (const rollout of later) {
-      const text = await this.#context.store.fingerprintOf(rollout, identity);
-      const other = parseFingerprint(text);
-      if (text !== undefined && (!planned || !other || isPlanned(planned, other))) return true;
+  ): Promise<'WAIT' | 'HELD_BACK' | undefined> {
+    const { store } = this.#context;
+    for (const rollout of later.filter(({ isWithdrawn }) => !isWithdrawn)) {
+      const position = await store.positionOf(rollout, identity);
+      if (position === undefined) continue;
+      const other = parseFingerprint((await store.fingerprints(rollout, [position]))[0]);
+      if (planned && other && !isPlanned(planned, other)) continue;
+      const awaitsNode = this.#isWaiting(rollout) && absentPositions(rollout).includes(position);
+      if (isActive(rollout) || awaitsNode) return 'WAIT';
+      // A finished rollout stops waiting if an operator cancels its missed updates.
+      if ((rollout.stop?.reason ?? 'OPERATOR') === 'OPERATOR') return 'HELD_BACK';
+      const failedProfiles = await this.#context.failedProfiles?.();
+      const mayHaveFailed = profile === '' || (failedProfiles?.has(profile) ?? true);
+      if (rollout.counts.FAILED > 0 && mayHaveFailed) return 'HELD_BACK';
     }
-    return false;
+    return undefined;
+  }
+
+  async #noteMissed(rollout: Rollout, { identity, position }: SelectedNode): Promise<void> {
+    const revisionInUse = this.#context.revision();
+    const [fingerprint] = await this.#context.store.fingerprints(rollout, [position]);
+    this.#context.noteMissed(identity, { ...missedUpdateOf(rollout), fingerprint, revisionInUse });
   }
 
   /** Gives an absent node its result or, without one, returns it to the rollout. */

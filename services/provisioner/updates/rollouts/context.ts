@@ -26,6 +26,10 @@ export interface RolloutSite extends Pick<Runtime, 'clock' | 'events'> {
   readonly evaluator: Pick<Evaluator, 'fingerprint'>;
   /** Returns the revision of the profiles, which is empty if there are none. */
   revision(): string;
+  /** Returns the ID of the change that has published the revision, if that is the current one. */
+  publishedBy?(revision: string): string | undefined;
+  /** Returns the profiles that still have content which has failed. */
+  failedProfiles?(): Promise<ReadonlyMap<string, unknown>>;
   /** Indexes an update that has failed or is overdue, whichever member owns the node. Never rejects. */
   noteFailure?(identity: string, runId: string): Promise<void>;
   /** Returns the event log's ID, which changes if the store is restored. */

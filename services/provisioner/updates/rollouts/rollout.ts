@@ -52,6 +52,10 @@ export const rolloutSchema = z.object({
   hasProfiles: z.boolean().optional(),
   /** The ID of the change that has started the rollout. */
   change: text.optional(),
+  /** For an update: the ID of the change that has published its revision. */
+  publishedBy: text.optional(),
+  /** True once an undo has withdrawn that change. */
+  isWithdrawn: z.boolean().optional(),
   /** The store's ID at the start or the last resume. Another one shows that the store has gone back in time. */
   storeId: text.optional(),
   /** Until when an absent node receives the update. */

@@ -150,6 +150,7 @@ export class Rollouts {
       startedAt: clock.now(),
       resumedBy: '',
       revision,
+      publishedBy: this.#context.publishedBy?.(revision),
       hasFingerprints: fingerprints.length > 0,
       hasProfiles: profiles.length > 0,
       storeId: this.#context.storeId(),

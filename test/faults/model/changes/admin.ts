@@ -104,15 +104,16 @@ export class Admin {
     await afterReview?.();
 
     const { draft, base, page, review } = reviewed;
-    const limit = review.isSent
-      ? { identities: new Set(review.selected), plannedAt: page.plannedAt }
-      : undefined;
+    const limit = review.isSent ? { names: new Set(review.selected), at: page.plannedAt } : undefined;
     const send = async ({ publisher, changes }: Publishing) => {
       ledger.note(`apply ${nameOf({ id })} to [${review.selected}], admitting [${review.admitted}]`);
       // A process that has started since the review lacks the candidate.
       await publisher.propose(bundle, signal);
       this.#intend({ ...intent, at: ledger.now, revisionId: draft.revision, review });
-      return await changes.apply({ ...draft, reviewed: limit, id, by, base, commit: '', isUndo }, signal);
+      return await changes.apply(
+        { ...draft, scope: { ...draft.scope, reviewed: limit }, id, by, base, commit: '', isUndo },
+        signal,
+      );
     };
     const freezes = newlyFrozen(ledger.current?.revision ?? revision, revision).length > 0;
     const expected = freezes && !allowDeferred && !allowBreaking ? ['BREAKS_NODES'] : [];

@@ -5,6 +5,7 @@ import { parseAgentReason } from '../../../../../shared/grpc/reasons.js';
 import type { StepName } from '../../../model/event.js';
 import type { CallCode, CallFailure } from '../../../model/node-agent.js';
 import type { FailureReason, Outcome } from '../../../model/outcome.js';
+import { rejectionCause } from '../../../model/outcome.js';
 
 export type RetryDecision =
   /** Retry after at least `waitMs`. */
@@ -166,7 +167,11 @@ function classifyStaleFence(
 
 /** Returns the FAILED outcome for a call failure. */
 export function failedBy(failure: CallFailure, step: StepName): Outcome {
-  return { kind: 'FAILED', reason: failureReason(failure, step), message: describe(failure) };
+  const reason = failureReason(failure, step);
+  const failed = { kind: 'FAILED', reason, message: describe(failure) } as const;
+  const isInvalid = failure.kind === 'STATUS' && failure.code === 'INVALID_ARGUMENT';
+  const isRejected = step === 'CONFIGURE' && reason === 'RPC_FAILED' && isInvalid;
+  return isRejected ? { ...failed, cause: rejectionCause } : failed;
 }
 
 function failureReason(failure: CallFailure, step: StepName): FailureReason {

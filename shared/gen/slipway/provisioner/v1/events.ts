@@ -1078,6 +1078,8 @@ export interface UpdateFinished {
   profile: string;
   /** For UNCHANGED: the revision of the profiles. Empty if the helper replied. */
   revision: string;
+  /** A code that is more exact than `reason`, such as CONFIGURATION_REJECTED. Not set if there is none. */
+  cause?: string | undefined;
 }
 
 /** The node activated an update or a renewal. */
@@ -5525,7 +5527,7 @@ export const UpdateStarted: MessageFns<UpdateStarted> = {
 };
 
 function createBaseUpdateFinished(): UpdateFinished {
-  return { renewal: false, state: 0, reason: "", message: "", profile: "", revision: "" };
+  return { renewal: false, state: 0, reason: "", message: "", profile: "", revision: "", cause: undefined };
 }
 
 export const UpdateFinished: MessageFns<UpdateFinished> = {
@@ -5547,6 +5549,9 @@ export const UpdateFinished: MessageFns<UpdateFinished> = {
     }
     if (message.revision !== undefined && message.revision !== "") {
       writer.uint32(50).string(message.revision);
+    }
+    if (message.cause !== undefined) {
+      writer.uint32(58).string(message.cause);
     }
     return writer;
   },
@@ -5612,6 +5617,14 @@ export const UpdateFinished: MessageFns<UpdateFinished> = {
             message.revision = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.cause = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5635,6 +5648,7 @@ export const UpdateFinished: MessageFns<UpdateFinished> = {
     message.message = object.message ?? "";
     message.profile = object.profile ?? "";
     message.revision = object.revision ?? "";
+    message.cause = object.cause ?? undefined;
     return message;
   },
 };

@@ -1092,6 +1092,8 @@ export interface UpdateFinished {
   profile: string;
   /** For UNCHANGED: the revision of the profiles. Empty if the helper replied. */
   revision: string;
+  /** A code that is more exact than `reason`, such as CONFIGURATION_REJECTED. Not set if there is none. */
+  cause?: string | undefined;
 }
 
 /** The node activated an update or a renewal. */

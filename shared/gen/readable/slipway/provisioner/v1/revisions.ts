@@ -12,11 +12,11 @@ export const ChangeResult = {
   UNSPECIFIED: "UNSPECIFIED",
   /** RUNNING - The change is selecting or updating its nodes. */
   RUNNING: "RUNNING",
-  /** SUCCEEDED - Its rollout has updated at least one node, and has left none failed or unfinished. */
+  /** SUCCEEDED - It has updated a node or configured a waiting machine, and has left none failed or unfinished. */
   SUCCEEDED: "SUCCEEDED",
   /** FAILED - Its content has failed on a node, or a node's answer is overdue. */
   FAILED: "FAILED",
-  /** INCOMPLETE - It stopped early, or some nodes were absent, busy or late, but its content has not failed. */
+  /** INCOMPLETE - It stopped early, or some nodes were absent, busy, late or not reviewed, but its content has not failed. */
   INCOMPLETE: "INCOMPLETE",
   /** NO_UPDATES - It has updated no node, because none in its scope needed that. */
   NO_UPDATES: "NO_UPDATES",
