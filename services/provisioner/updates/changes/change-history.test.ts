@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { v7 } from 'uuid';
 import { expect, test } from 'vitest';
-import { readChanges } from './change-history.js';
+import { type ChangeHistory, findChange, readChanges } from './change-history.js';
 import { ContentResults, type ContentResultsOptions } from './content-results.js';
 
 const revision = 'bbbbbbbbbbbbbbbb';
@@ -120,3 +120,22 @@ test.each(['TIMEOUT', 'CONFIRMATION_MISSED', 'NODE_BUSY', 'SECRET_MISSING'])(
     expect([await resultWith([own], [own.id]), await resultWith([own])]).toEqual(['FAILED', 'INCOMPLETE']);
   },
 );
+
+const named = {
+  id: 'c1a5e000-1',
+  publication: 'NEW',
+  rollout: '0199aaaa-1',
+  revision,
+  commit: '3f2a9c1d00-dirty',
+};
+const undo = { id: 'c1a5f000-2', publication: 'NEW', revision: 'aaaa', commit: named.commit, undo: {} };
+const history = { changes: [undo, named] } as unknown as ChangeHistory;
+
+test.each(['C1A5E', '0199aaaa-1', 'bbbbbbbb', `${revision}-eabf581f`, '3f2a9c1', '3f2a9c1-dirty'])(
+  'finds a change by %s',
+  (typed) => expect(findChange(history, typed).id).toBe(named.id),
+);
+
+test.each(['c1a5', 'c1a', 'bbbbbbbb-', 'ffff'])('finds no change by %s', (typed) => {
+  expect(() => findChange(history, typed)).toThrow(expect.objectContaining({ reason: 'CHANGE_NOT_FOUND' }));
+});

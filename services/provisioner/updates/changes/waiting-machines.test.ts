@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import type { NodeRecord } from '../../model/node-record.js';
+import type { Change } from './change.js';
+import { WaitingMachines } from './waiting-machines.js';
+
+const waitMs = 600_000;
+const revision = 'bbbbbbbbbbbbbbbb';
+
+/** Returns the counters that are not 0, after `ms`. @param fields receives the change's start */
+async function countsAfter(ms: number, fields: (startedAt: number) => object) {
+  const clock = new FakeClock();
+  const since = clock.now();
+  const record = { identity: 'web-1', reason: '', message: '', failures: 0, ...fields(since) } as NodeRecord;
+  const stored = { since, awaited: 1, configured: 0, failed: 0, unfinished: 0, skipped: 0, failures: [] };
+  const machines = new WaitingMachines({ clock, records: async () => [record] }, new Set(['web-1']), stored);
+  await clock.advance(ms);
+  const polled = await machines.poll({ revision, startedAt: since, options: { waitMs } } as Change);
+  return Object.keys(polled).filter((key) => polled[key as keyof typeof polled] === 1);
+}
+
+const ran = (at: number) => ({ run: { startedAt: at, endedAt: at, outcome: 'FAILED' } });
+const failed =
+  (reason: string, more = {}) =>
+  (at: number) => ({ ...ran(at), state: 'FAILED', reason, revision, ...more });
+
+test.each([
+  ['confirms the revision', () => ({ state: 'CONFIRMED', revision }), 'configured'],
+  ['fails to activate it', failed('ACTIVATION_FAILED'), 'failed'],
+  ['rejects it', failed('RPC_FAILED', { cause: 'CONFIGURATION_REJECTED' }), 'failed'],
+  ['has a template that begins to fail', failed('PROFILE_FAILED', { failures: 1 }), 'failed'],
+  ['has a template that was already failing', failed('PROFILE_FAILED', { failures: 2 }), 'skipped'],
+  ['fails with another revision', failed('ACTIVATION_FAILED', { revision: 'aaaa' }), 'skipped'],
+  ['stops answering', failed('RPC_FAILED'), 'skipped'],
+  [
+    'is cut off by an outage of discovery',
+    failed('ACTIVATION_FAILED', { cause: 'DISCOVERY_DOWN' }),
+    'skipped',
+  ],
+  ['has not confirmed in time', failed('CONFIRMATION_MISSED'), 'unfinished'],
+  ['is still being configured', () => ({ state: 'AWAITING_CONFIRMATION', revision }), 'unfinished'],
+  ['has had no run', () => ({ state: 'DEFERRED' }), 'skipped'],
+])('at the end of the wait, counts a machine that %s', async (_what, fields, counter) => {
+  expect(await countsAfter(waitMs, fields)).toEqual([counter]);
+});
+
+test('awaits the next report of a machine, unless it has gone', async () => {
+  const earlier = (at: number) => failed('ACTIVATION_FAILED')(at - 1);
+  expect(await countsAfter(60_000, earlier)).toEqual(['awaited']);
+  expect(await countsAfter(90_000, earlier)).toEqual(['skipped']);
+  expect(await countsAfter(0, (at) => ({ ...earlier(at), released: { cause: 'GONE', at } }))).toEqual([
+    'skipped',
+  ]);
+});
