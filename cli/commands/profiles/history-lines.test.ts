@@ -25,12 +25,13 @@ const changes = [
 test('shows all of each title and author within 80 columns', () => {
   expect(`\n${historyLines(changes, narrow).join('\n')}`).toMatchInlineSnapshot(`
     "
-    ID        TITLE                      AUTHOR            AGE    RESULT
-    cccccccc  xxxxxxxxxxxxxxxxxxxxxxxxx  ann               1 min  no updates
-              xxxxxxxxxxxxxxx
-    bbbbbbbb  Greet visitors by name on  Alice Example     1 min  failed      undone
-              all of the web servers     (applied by ci)
-    aaaaaaaa  Change aaaaaaaa            ann               1 d    succeeded"
+    ID        TITLE                 AUTHOR                 AGE    RESULT
+    cccccccc  xxxxxxxxxxxxxxxxxxxx  ann                    1 min  no updates
+              xxxxxxxxxxxxxxxxxxxx
+    bbbbbbbb  Greet visitors by     Alice Example          1 min  failed      undone
+              name on all of the    (applied by ci)
+              web servers
+    aaaaaaaa  Change aaaaaaaa       ann                    1 d    succeeded"
   `);
 });
 

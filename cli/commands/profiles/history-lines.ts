@@ -18,7 +18,7 @@ import type { View } from '../../presentation/text/view.js';
 const columns: readonly Column[] = [
   { title: 'ID', noTruncate: true },
   { title: 'TITLE', wrapsTo: 20 },
-  { title: 'AUTHOR', wrapsTo: 16 },
+  { title: 'AUTHOR', wrapsTo: 21 },
   { title: 'AGE', noTruncate: true },
   { title: 'RESULT', noTruncate: true },
   { title: '', noTruncate: true },

@@ -219,6 +219,9 @@ describe('a failed change', () => {
     expect(topicsOf(failing, {}, listsOf([first]))).toEqual(['CHANGE']);
     expect(topicsOf([], {}, listsOf([first]))).toEqual([]);
     expect(topicsOf(failing, {}, listsOf([Change.create({ revision: 'fix' }), first]))).toEqual(['NODES']);
+    const retried = [group('PROVISIONING_FAILED', 'new', 'later')];
+    expect(topicsOf(retried, {}, listsOf([Change.create({ revision: 'later' }), first]))).toEqual(['CHANGE']);
+    expect(topicsOf(retried, {}, listsOf([{ ...first, revision: 'later' }, first]))).toEqual(['CHANGE']);
   });
 });
 

@@ -141,15 +141,16 @@ function changeEntries(
 ): Entry[] {
   const hasFailedUpdate = ({ revision }: Change) =>
     rollouts.some((each) => each.servesFailedProfile && withoutSecrets(each.revision) === revision);
-  const failed = changes.filter(
-    (change) => !hasFailedUpdate(change) && servesFailedMachines(change, changes[0], groups),
-  );
+  const failed: Entry[] = [];
+  // Each entry takes its groups, so a machine counts only against the latest change that has failed on it.
+  for (const change of changes)
+    if (!hasFailedUpdate(change) && servesFailedMachines(change, changes[0], groups))
+      failed.push(failedMachinesEntry(change, rollouts, groups, view));
   // Resuming the rollout of such a change would spread its content.
-  const open = rollouts.filter((each) => needsOperator(each) && !failed.some(({ id }) => id === each.change));
-  return [
-    ...failed.map((change) => failedMachinesEntry(change, rollouts, groups, view)),
-    ...rolloutEntries(open, changes, groups, view),
-  ];
+  const open = rollouts.filter(
+    (each) => needsOperator(each) && !failed.some(({ code }) => code === each.change),
+  );
+  return [...failed, ...rolloutEntries(open, changes, groups, view)];
 }
 
 /** Returns true if the change has failed on waiting machines, and new ones still receive its content. */
@@ -160,8 +161,10 @@ function servesFailedMachines(
 ): boolean {
   if (!change.machines?.failed || change.undoneBy !== '') return false;
   if (change.undoRevision !== '') return true;
-  // The provisioner knows no undo for the first change of a site.
-  return change.revision === latest?.revision && [...groups].some((group) => failedWith(change, group));
+  // The provisioner advises no undo for the first change of a site, or once a later change has kept the failed content.
+  return [...groups].some(
+    (group) => withoutSecrets(group.first?.origin ?? '') === latest?.revision && failedWith(change, group),
+  );
 }
 
 function failedWith(change: Change, { code, first, identities }: FindingGroup): boolean {
