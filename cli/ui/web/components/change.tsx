@@ -55,7 +55,7 @@ export function ChangeLink({ id, title }: Pick<ChangeRow, 'id' | 'title'>): JSX.
 export function Byline({ change: { by, started } }: ChangeProps): JSX.Element {
   return (
     <p class="muted byline">
-      By <bdi>{by}</bdi>, {started}
+      By <bdi>{by}</bdi>, <span>{started}</span>
     </p>
   );
 }
