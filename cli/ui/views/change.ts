@@ -1,6 +1,10 @@
 // Builds the page of one change, or of a rollout without a change.
 
-import { type Change, LeftOutCounts } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import {
+  type Change,
+  LeftOutCounts,
+  WaitingMachines,
+} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { type Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import { shortChange } from '../../../shared/model/change-id.js';
@@ -100,7 +104,13 @@ function listOf(first: readonly string[], total: number): string[] {
 
 function leftOutOf(change: Change | undefined, shown: ShownResults): string[] {
   const { leftOut = LeftOutCounts.create(), outOfScope = 0 } = change ?? {};
-  const reasons = leftOutReasons({ ...leftOut, unchanged: leftOut.unchanged + shown.unchanged });
+  const { awaited, configured, failed, unfinished } = change?.machines ?? WaitingMachines.create();
+  const reasons = leftOutReasons({
+    ...leftOut,
+    unchanged: leftOut.unchanged + shown.unchanged,
+    // The provisioner also counts the change's waiting machines as unconfirmed.
+    unconfirmed: Math.max(leftOut.unconfirmed - awaited - configured - failed - unfinished, 0),
+  });
   return outOfScope > 0 ? [...reasons, `${counted(outOfScope, 'node')} outside its scope`] : reasons;
 }
 
