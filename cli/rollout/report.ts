@@ -118,7 +118,8 @@ export class RolloutReport {
     );
     const detail = printable([reason, message].filter((text) => text !== '' && text !== 'ABSENT').join(': '));
     const lines = printableLines(output ?? '').map((line) => `  ${line}`);
-    if (result !== 'SUCCEEDED') this.show([`${printable(identity)} ${word}: ${detail}`, ...lines]);
+    if (result !== 'SUCCEEDED')
+      this.show([...wrap(`${printable(identity)} ${word}: ${detail}`, this.#view.columns), ...lines]);
     else this.show(wasAbsent ? [`${printable(identity)} has returned, and was updated`] : []);
   }
 

@@ -83,6 +83,8 @@ export async function readChanges({
       ...change,
       title: titleOf(change, known),
       continues,
+      // Callers take awaited machines without a rollout to mean that none will follow.
+      machines: change.phase === 'SELECTING' && own === undefined ? undefined : change.machines,
       rollout: change.phase === 'ENDED' ? change.rollout : own?.id,
       result: resultOf(change, rollouts, hasFailed),
       failedNodes,

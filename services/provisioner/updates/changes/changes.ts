@@ -148,13 +148,18 @@ export class Changes {
 
   /** Returns the revision to go back to, if the change's content has failed and is still served. */
   async advisedUndo(history: ChangeHistory, change: ListedChange): Promise<FoundUndo | undefined> {
-    const { finder } = this.#context;
+    const { finder, results } = this.#context;
     // Going back further from a revision that an admin went back to needs a decision of theirs.
     if (publicationOf(history, change)?.isUndo) return undefined;
-    const failed = await finder.failedWith(change.revision);
-    const hasFailedMachine =
-      Boolean(change.machines?.failed) && history.publications[0]?.id === change.revision;
-    if (!hasFailedMachine && !failed.some(({ servedBy }) => servedBy !== undefined)) return undefined;
+    const names = change.machines?.failures.map(({ identity }) => identity) ?? [];
+    const machines = names.length === 0 ? [] : await results.failedMachines();
+    const failed = [
+      ...(await finder.failedWith(change.revision)),
+      ...machines.filter(({ record }) => names.includes(record.identity)),
+    ];
+    // A template that fails delivers nothing, so no record has the failed content.
+    const isCurrent = names.length > 0 && history.publications[0]?.id === change.revision;
+    if (!isCurrent && !failed.some(({ servedBy }) => servedBy !== undefined)) return undefined;
     const found = await finder.find(history, change);
     return 'target' in found && !isSpent(history, change, found.target) ? found : undefined;
   }

@@ -1,5 +1,5 @@
 // Adds the links that the changes and rollouts of 0.6.0 lack, or that a member of 0.6.0 has erased. It infers them from the
-// times. Keep it while stores of that release must open.
+// times. Remove it when stores of that release need no longer open.
 
 import { withoutSecrets } from '../../../../../shared/model/profiles-revision.js';
 import { changeIdOf, type Publication } from '../../revisions/revision-store.js';
