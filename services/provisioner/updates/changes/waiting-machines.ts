@@ -14,8 +14,6 @@ type Outcome = 'CONFIGURED' | 'FAILED' | 'IN_PROGRESS' | 'EXPECTED' | 'SKIPPED';
 
 /** A machine without a host gets its run only with its next report. */
 const firstRunMs = 90_000;
-/** A run can start just before its owner loads the revision. The load then starts another. */
-const nextRunMs = 5_000;
 const recordsPerPoll = 1_000;
 const maxListedFailures = 10;
 
@@ -79,6 +77,7 @@ function outcomeOf(record: NodeRecord, change: Change, since: number, now: numbe
   if (hasRun && hasRevision && findCause(reason)?.isOverdue) return 'IN_PROGRESS';
   const hasGone = released?.cause === 'GONE' && released.at >= (run?.startedAt ?? 0);
   if (hasGone) return 'SKIPPED';
-  const expectedUntil = hasRun ? Math.max(run.endedAt ?? 0, since) + nextRunMs : since + firstRunMs;
-  return now < expectedUntil ? 'EXPECTED' : 'SKIPPED';
+  // A run that started before every member had the revision may have used the previous one.
+  const hasHadRevision = hasRun && (hasRevision || run.startedAt > since);
+  return !hasHadRevision && now < since + firstRunMs ? 'EXPECTED' : 'SKIPPED';
 }

@@ -96,6 +96,15 @@ describe('a change that adds the role of a waiting machine', () => {
     expect(scene.ledger.current?.revision).toEqual(firstRevision);
   });
 
+  test('waits for a machine whose last run began just before the publication', async () => {
+    const scene = await Scene.open({ nodes });
+    await scene.addMachine('mail1');
+    await scene.simulation.advance(0);
+    expect(scene.ledger.deferredAt.get('mail1')).toBe(scene.ledger.now);
+    const id = await applyAndSettle(scene, { mail: 'mail 1 is bad' });
+    expect(await listed(scene, id)).toMatchObject({ result: 'FAILED', machines: { failed: 1 } });
+  });
+
   test('does not fail if the machine has gone', async () => {
     const scene = await openWhileWaiting();
     scene.remove('mail1');
