@@ -25,7 +25,6 @@ export interface ApplyOptions extends Partial<ChangeOptions> {
   /** Nodes that the admin leaves out after a first review. It needs `filter`. */
   readonly skipped?: readonly string[];
   readonly isUndo?: boolean;
-  readonly allowDeferred?: boolean;
   readonly allowBreaking?: boolean;
   /** Runs while the admin reads the review. */
   readonly afterReview?: (() => unknown) | undefined;
@@ -79,7 +78,7 @@ export class Admin {
   /** Reviews a change, and then applies it. */
   async apply(revision: Revision, given: ApplyOptions = {}): Promise<ListedChange | Failure> {
     const { id = this.newId(), filter, skipped = [], isUndo = false, ...others } = given;
-    const { allowDeferred, allowBreaking = false, afterReview, omitsReview, repeats, ...changed } = others;
+    const { allowBreaking = false, afterReview, omitsReview, repeats, ...changed } = others;
     const ledger = this.#ledger;
     const options = { ...defaults, ...changed };
     const scope = { filter: filter?.selection ?? {}, from: '', skipped: new Set(skipped) };
@@ -89,13 +88,12 @@ export class Admin {
       revision,
       options,
       isUndo,
-      allowDeferred,
       scope: filter?.names.filter((name) => !skipped.includes(name)),
     };
     ledger.note(`review ${nameOf({ id })} ${JSON.stringify({ ...others, filter: filter?.selection })}`);
     const reviewed = await this.#command(async ({ publisher, changes }) => {
       const { id: revisionId, base } = await publisher.propose(bundle, signal);
-      const draft = { revision: revisionId, scope, options, allowBreaking, allowDeferred, undo: '' };
+      const draft = { revision: revisionId, scope, options, allowBreaking, undo: '' };
       const page = await changes.review(draft, { after: '', isFull: false, timeoutMs: 60_000 }, signal);
       checkReview(ledger, intent, page);
       return { draft, base, page, review: reviewOf(ledger, revision, page, !omitsReview) };
@@ -116,7 +114,7 @@ export class Admin {
       );
     };
     const freezes = newlyFrozen(ledger.current?.revision ?? revision, revision).length > 0;
-    const expected = freezes && !allowDeferred && !allowBreaking ? ['BREAKS_NODES'] : [];
+    const expected = freezes && !options.allowDeferred && !allowBreaking ? ['BREAKS_NODES'] : [];
     const answer = await this.#command(send, expected);
     ledger.reach('a freeze is refused without a flag', answer === 'BREAKS_NODES');
     ledger.require(

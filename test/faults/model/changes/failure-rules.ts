@@ -14,6 +14,7 @@ export function checkAwaited(ledger: Ledger, delivery: Delivery, change: Intent)
   const mayHaveEnded =
     hasOtherFailure ||
     change.stoppedAt !== undefined ||
+    change.stopReason !== undefined ||
     ledger.current !== change ||
     ledger.isDisturbedSince(change.at);
   ledger.require(

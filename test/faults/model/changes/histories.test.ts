@@ -9,12 +9,12 @@ const { CHANGE_SEEDS, CHANGE_FIRST_SEED = '1' } = process.env;
 const isGate = CHANGE_SEEDS === undefined;
 
 /** If a change makes these miss a situation, a longer run prints seeds that reach it. */
-const gateSeeds = [6, 10, 13, 19, 36];
+const gateSeeds = [15, 26, 39, 46, 60, 65, 80];
 const extendedSeeds = isGate ? range(1, 40).filter((seed) => !gateSeeds.includes(seed)) : [];
 const seeds = isGate ? gateSeeds : range(Number(CHANGE_FIRST_SEED), Number(CHANGE_SEEDS));
 const reached = new Map<number, ReadonlySet<Situation>>();
 /** A test can have only one simulation that publishes, so a later test repeats this seed. */
-const repeatedSeed = 13;
+const repeatedSeed = 15;
 let firstCalls: unknown;
 
 test.each(seeds)('changes keep their rules in the history of seed %i', async (seed) => {

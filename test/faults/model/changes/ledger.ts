@@ -27,7 +27,6 @@ export interface Intent {
   readonly revision: Revision;
   readonly revisionId: string;
   readonly options: ChangeOptions;
-  readonly allowDeferred?: boolean | undefined;
   /** Undefined for an undo. */
   readonly review?: Review;
   /** Undefined without a filter. */
@@ -103,7 +102,6 @@ export class Ledger {
   readonly secrets: { readonly value: string; readonly at: number }[] = [];
   /** The file in the helper's replies, which is undefined while its backend is down. */
   helperText: string | undefined = 'helper 0';
-  hasHelper = false;
   readonly reached = new Set<Situation>();
   readonly violations: string[] = [];
   readonly lines: string[] = [];

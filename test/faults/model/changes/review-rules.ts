@@ -30,9 +30,10 @@ export function checkReview(ledger: Ledger, draft: Draft, page: ChangePage): voi
       ledger.deliveriesTo(identity).every(({ update }) => update === undefined) &&
       scope?.includes(identity) !== false,
   );
+  const { helper = 0 } = page.leftOut;
   ledger.require(
-    page.leftOut.helper === served.length,
-    `${subject} counts ${page.leftOut.helper} nodes of the helper instead of ${served.length}`,
+    helper === served.length,
+    `${subject} counts ${helper} nodes of the helper instead of ${served.length}`,
   );
   const hasOtherReply = served.some((identity) => ledger.onDisk(identity).config !== ledger.helperText);
   const hasFiles = ledger.helperText !== undefined;
@@ -41,8 +42,6 @@ export function checkReview(ledger: Ledger, draft: Draft, page: ChangePage): voi
     "a change leaves out a node whose helper's reply has lost its files",
     hasOtherReply && !hasFiles,
   );
-  // A helper can defer a machine for reasons of its own.
-  if (ledger.hasHelper) return;
   for (const [identity, deferredAt] of ledger.deferredAt) {
     const isWaiting = deferredAt <= now - resultLagMs && ledger.deliveriesTo(identity).length === 0;
     const isAdmitted = hasProfile(revision, identity) && !hasProfile(current.revision, identity);

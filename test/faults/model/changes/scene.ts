@@ -57,7 +57,6 @@ export class Scene {
   }: SceneOptions): Promise<Scene> {
     const scene = new Scene();
     const { ledger, observer } = scene;
-    ledger.hasHelper = hasHelper;
     const simulation = await Simulation.open({
       nodeKeys: true,
       features: { files: true },

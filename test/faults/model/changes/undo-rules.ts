@@ -87,8 +87,13 @@ export function checkNamedEffects(ledger: Ledger, change: Intent, listed: Listed
       named.toSorted().join() === actual.toSorted().join(),
       `${nameOf(change)} names [${named}] as ${what} instead of [${actual}]`,
     );
-  expectNames('frozen', listed.frozen?.first, newlyFrozen(replaced, change.revision));
-  expectNames('unfrozen', listed.unfrozen?.first, newlyFrozen(change.revision, replaced));
+  const isConfigured = (identity: string) => (ledger.confirmedAt.get(identity) ?? ledger.now) < change.at;
+  expectNames('frozen', listed.frozen?.first, newlyFrozen(replaced, change.revision).filter(isConfigured));
+  expectNames(
+    'unfrozen',
+    listed.unfrozen?.first,
+    newlyFrozen(change.revision, replaced).filter(isConfigured),
+  );
   const withdrawn = change.undo ? ledger.withdrawnBy(change).map(({ intent }) => intent.id) : [];
   expectNames('withdrawn', listed.undo?.withdraws, withdrawn);
 }
@@ -159,7 +164,8 @@ function obstacleOf(
   const lacksReplaced = (identity: string) =>
     !isSame(ledger.onDisk(identity), ledger.wanted(replaced.revision, identity));
   if (failedWith(replaced.revisionId).some(lacksReplaced)) return 'the replaced revision has failed too';
-  if (!change.allowDeferred && newlyFrozen(change.revision, replaced.revision).length > 0) return wouldFreeze;
+  const freezes = newlyFrozen(change.revision, replaced.revision).length > 0;
+  if (freezes && !change.options.allowDeferred) return wouldFreeze;
   const losesProfile = (identity: string) =>
     hasProfile(change.revision, identity) &&
     !hasProfile(replaced.revision, identity) &&
