@@ -163,6 +163,8 @@ test('follows a change that awaits a machine, until it fails there', { timeout: 
   await navigate(page, 'Overview');
   await region(page, 'Needs attention').getByRole('link', { name: 'View change' }).click();
   await heading(page).toBe('Changes / Add db Failed');
+  await region(page, 'Failures').getByRole('link', { name: 'db.test' }).click();
+  await expectText(page.getByRole('main')).toContain('slipway apply --undo');
 });
 
 test('shows a frozen node with its reason in every view', { timeout: 600_000 }, async () => {

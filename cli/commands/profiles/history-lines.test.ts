@@ -12,7 +12,7 @@ const changes = [
   {
     id: 'bbbbbbbb-2',
     title: 'Greet visitors by name on all of the web servers',
-    author: 'Alice Example',
+    author: 'commit author',
     startedBy: 'ci',
     result: ChangeResult.FAILED,
     undoneBy: 'cccccccc-3',
@@ -28,7 +28,7 @@ test('shows all of each title and author within 80 columns', () => {
     ID        TITLE                 AUTHOR                 AGE    RESULT
     cccccccc  xxxxxxxxxxxxxxxxxxxx  ann                    1 min  no updates
               xxxxxxxxxxxxxxxxxxxx
-    bbbbbbbb  Greet visitors by     Alice Example          1 min  failed      undone
+    bbbbbbbb  Greet visitors by     commit author          1 min  failed      undone
               name on all of the    (applied by ci)
               web servers
     aaaaaaaa  Change aaaaaaaa       ann                    1 d    succeeded"

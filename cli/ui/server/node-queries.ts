@@ -4,13 +4,16 @@ import { ignoredOrder } from '../../../client/compat/ignored-filter.js';
 import { pageSize } from '../../../client/pages.js';
 import { stalenessOf } from '../../../client/staleness.js';
 import { EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { matchesGlob } from '../../../shared/model/name-pattern.js';
 import { printable } from '../../../shared/telemetry/printable.js';
-import { extra } from '../../connection/extra.js';
+import { extra, extraTimeoutMs } from '../../connection/extra.js';
 import { checkFilter } from '../../connection/names.js';
 import { checked } from '../../connection/records.js';
 import { assessmentNotes } from '../../presentation/describe/assessment.js';
+import type { History } from '../../presentation/describe/attention.js';
+import { listed } from '../../presentation/status/extras.js';
 import { capitalise, sentence } from '../../presentation/text/sentence.js';
 import type { View } from '../../presentation/text/view.js';
 import type { Identities, NodeDetails, NodePage } from '../protocol.js';
@@ -59,7 +62,17 @@ export async function readNode(
   ]);
   // Older provisioners return no record with the host.
   const record = host.record ?? records[0];
-  return nodeDetails({ response: host, record, events: events.toReversed(), delivery }, view);
+  const history = record?.health === NodeHealth.FAILING ? await readHistory(api) : {};
+  return nodeDetails({ response: host, record, events: events.toReversed(), delivery, history }, view);
+}
+
+/** The node's page stands without these lists, so their calls may fail. */
+async function readHistory(api: ProvisionerApi): Promise<History> {
+  const [changes, rollouts] = await Promise.all([
+    extra(api.listChanges(extraTimeoutMs)),
+    extra(api.listRollouts({})),
+  ]);
+  return { changes: listed(changes)?.changes, rollouts: listed(rollouts)?.rollouts };
 }
 
 export async function readIdentities(

@@ -10,6 +10,7 @@ import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { displayAddress, routeOf } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { isOperatorAction } from '../../connection/audit.js';
+import type { History } from '../../presentation/describe/attention.js';
 import { stateFields } from '../../presentation/hosts/details.js';
 import { upkeepFields } from '../../presentation/hosts/upkeep.js';
 import { explainNode } from '../../presentation/hosts/why.js';
@@ -33,6 +34,7 @@ export interface NodeSources {
   /** Oldest first. */
   readonly events: readonly Event[];
   readonly delivery: Extra<GetDeliveryResponse>;
+  readonly history?: History;
 }
 
 const maxActivity = 20;
@@ -43,7 +45,7 @@ export function nodeDetails(sources: NodeSources, view: View): NodeDetails {
   const upkeep = upkeepFields({ ...response, record }, view);
   const upkeepNamed = (...names: string[]) => upkeep.filter(([name]) => names.includes(name));
   const { credentials, ...delivered } = deliveryDetails(delivery);
-  const explanation = explainNode({ ...response, record }, view);
+  const explanation = explainNode({ ...response, record }, view, sources.history);
   return {
     identity: printable(host.identity),
     state: record === undefined ? null : stateNameOf(record.state),

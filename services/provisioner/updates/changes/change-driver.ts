@@ -16,7 +16,7 @@ import { ControlError } from '../../model/control-error.js';
 import { isRestoredSince } from '../../model/restored.js';
 import { SelectionError } from '../../monitoring/selection/selector.js';
 import { isActive, type Rollout } from '../rollouts/rollout.js';
-import { draining } from '../rollouts/transitions.js';
+import { draining, failureStop } from '../rollouts/transitions.js';
 import { decideUndo, whyNotFailed } from './automatic-undo.js';
 import type { Change, Machines } from './change.js';
 import { hasPublished, ownResult, publishedBy, readChanges } from './change-history.js';
@@ -129,9 +129,12 @@ export class ChangeDriver {
       await rolloutSite.store.change(rollout.id, (it) => (isActive(it) ? draining(it, stop) : it));
     }
     // An undo must not wait for the remaining machines.
-    if (isOverLimit || change.isStopped || (rollout?.stop && !isActive(rollout)))
+    const hasStopped = rollout !== undefined && !isActive(rollout) && (rollout.stop ?? failureStop(rollout));
+    if (isOverLimit || change.isStopped || hasStopped)
       machines = { ...machines, awaited: 0, unfinished: unfinished + awaited, isOverLimit };
-    return isDeepStrictEqual(machines, stored) ? change : await this.#save((it) => ({ ...it, machines }));
+    if (isDeepStrictEqual(machines, stored)) return change;
+    const total = awaited + configured + failed + unfinished + machines.skipped;
+    return await this.#save((it) => ({ ...it, machines: total > 0 ? machines : undefined }));
   }
 
   /** Returns true if the change has published. Otherwise it ensures that it never will, and deletes it. */

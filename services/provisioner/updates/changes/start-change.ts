@@ -115,7 +115,8 @@ async function planEffects(
   for await (const page of planPages({ ...options, planner, scope }, signal)) {
     found.selected.push(...page.selected.map(({ identity }) => identity));
     for (const { identity, brokenBy, stage, unfrozen } of page.nodes) {
-      if (stage === 'ADMITTED') found.admitted.push(identity);
+      // A run in progress can be the retry of a waiting machine, whose next run gets the revision.
+      if (publishes && (stage === 'ADMITTED' || stage === 'BOOTING')) found.admitted.push(identity);
       if (unfrozen) found.unfrozen.push(identity);
       if (brokenBy === 'DEFERRED') found.frozen.push(identity);
       const isAllowed = brokenBy === undefined || (brokenBy === 'DEFERRED' && options.allowDeferred);

@@ -44,6 +44,13 @@ test.each([
   expect(await countsAfter(waitMs, fields)).toEqual([counter]);
 });
 
+test.each(['CONFIRMED', 'AWAITING_CONFIRMATION'])(
+  'leaves a machine that is %s with an earlier revision to the rollout',
+  async (state) => {
+    expect(await countsAfter(0, () => ({ state, revision: 'aaaa' }))).toEqual([]);
+  },
+);
+
 test('awaits the next report of a machine, unless it has gone', async () => {
   const earlier = (at: number) => failed('ACTIVATION_FAILED')(at - 1);
   expect(await countsAfter(60_000, earlier)).toEqual(['awaited']);

@@ -10,7 +10,8 @@ import { lastFinishedRun, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from '../rollouts/context.js';
 import type { Change, Machines } from './change.js';
 
-type Outcome = 'CONFIGURED' | 'FAILED' | 'IN_PROGRESS' | 'EXPECTED' | 'SKIPPED';
+/** EARLIER: the machine has received an earlier revision, and is therefore left to the rollout. */
+type Outcome = 'CONFIGURED' | 'EARLIER' | 'FAILED' | 'IN_PROGRESS' | 'EXPECTED' | 'SKIPPED';
 
 /** A machine without a host gets its run only with its next report. */
 const firstRunMs = 90_000;
@@ -43,6 +44,7 @@ export class WaitingMachines {
     for (const identity of names) {
       const record = records.get(identity);
       const outcome = record === undefined ? 'SKIPPED' : outcomeOf(record, change, next.since, now);
+      if (outcome === 'EARLIER') continue;
       if (outcome === 'CONFIGURED') next.configured += 1;
       else if (outcome === 'FAILED' && record !== undefined) addFailure(next, record);
       else if (outcome !== 'SKIPPED' && !isLate) this.#awaited.push(identity);
@@ -65,9 +67,10 @@ function outcomeOf(record: NodeRecord, change: Change, since: number, now: numbe
   const { state, released, retiredAt, reason, cause } = record;
   const hasRevision = withoutSecrets(record.revision ?? '') === change.revision;
   if (retiredAt !== undefined) return 'SKIPPED';
-  if (state === 'CONFIRMED') return hasRevision ? 'CONFIGURED' : 'SKIPPED';
+  if (state === 'CONFIRMED') return hasRevision ? 'CONFIGURED' : 'EARLIER';
+  if (state === 'AWAITING_CONFIRMATION' && !hasRevision) return 'EARLIER';
   const run = lastFinishedRun(record);
-  const hasRun = run !== undefined && run.startedAt >= change.startedAt;
+  const hasRun = run !== undefined && (run.endedAt ?? 0) >= change.startedAt;
   if (hasRun && provesFailure(reason, cause)) {
     // A template that fails delivers nothing, so only the count shows whether it has failed before.
     const isFromChange = reason === 'PROFILE_FAILED' ? record.failures <= 1 : hasRevision;
