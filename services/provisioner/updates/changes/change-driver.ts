@@ -236,8 +236,6 @@ export class ChangeDriver {
         base: history.version,
         isUndo: true,
         allowBreaking: false,
-        // The nodes' assessments may not show the freeze yet.
-        unfrozen: change.frozen,
         scope: { filter: {}, from: '', withdrawn: withdrawalTo(history, target).revisions },
         options: { ...change.options, force: false, undoOnFailure: false },
       };

@@ -22,7 +22,12 @@ async function open() {
     site.records.upsert(identity(name), () => fields);
   const plan = async (profiles: string[], scope: Partial<ScopeOptions> = {}, force = false) => {
     site.profiles.current = await profilesOf(...profiles);
-    const candidate = { id: '', whyBroken: async () => undefined, overlap: async () => ({}) };
+    const candidate = {
+      id: '',
+      whyBroken: async () => undefined,
+      overlap: async () => ({}),
+      endsFreeze: async () => false,
+    };
     const planner = new Planner({ ...site.options, candidate, lastInput: (name) => inputFor(name, {}) });
     const inScope = new Scope({ filter: {}, from: '', ...scope }, site.nodes, undefined);
     const page = await planPage({ planner, scope: inScope, force, allowRemoval: false }, '', signal);

@@ -15,8 +15,7 @@ import type { ChangeContext } from './context.js';
 import type { Reviewed } from './scope.js';
 import { Scope, type ScopeOptions } from './scope.js';
 
-export interface ChangeRequest
-  extends Pick<Change, 'id' | 'by' | 'commit' | 'title' | 'author' | 'undo' | 'unfrozen'> {
+export interface ChangeRequest extends Pick<Change, 'id' | 'by' | 'commit' | 'title' | 'author' | 'undo'> {
   readonly candidate: Candidate;
   /** The version of the history that was reviewed. */
   readonly base: string;
@@ -78,7 +77,7 @@ export async function startChange(
     undo,
     files,
     frozen: effects.frozen,
-    unfrozen: request.unfrozen ?? effects.unfrozen,
+    unfrozen: effects.unfrozen,
   };
   const scope = { ...request.scope, reviewed: effects.reviewed };
   const stored = await store.create(change, scope, effects.admitted);

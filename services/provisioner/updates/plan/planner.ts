@@ -46,6 +46,8 @@ export interface PlannedCandidate {
     verdict: Verdict,
     evaluation: PlanEvaluation,
   ): Promise<Pick<Verdict, 'earlierPaths' | 'hasNewContent'>>;
+  /** Returns true if the revision in use freezes the node, and the verdict does not. */
+  endsFreeze(record: NodeRecord, verdict: Verdict, evaluation: PlanEvaluation): Promise<boolean>;
 }
 
 interface PlannedProfiles extends Pick<ProfileSource, 'awaitReload'> {
@@ -181,6 +183,13 @@ export class Planner {
     return planFirstConfiguration(this.#options, record, evaluation.signal);
   }
 
+  /** Returns true if the node's profile defers it. The stored assessment can predate this planner's revision. */
+  async isFrozen(record: NodeRecord, evaluation: PlanEvaluation): Promise<boolean> {
+    const basis = await this.#options.basis?.current();
+    const known = basis?.supports(record) ? record.assessment : await this.evaluate(record, evaluation);
+    return known?.isFrozen === true;
+  }
+
   get #revision(): string {
     return this.#options.profiles?.status.revision ?? '';
   }
@@ -273,7 +282,7 @@ export class Planner {
       return nodePlanOf(record, { ...verdict, ...unknown('NODE_BUSY') }, context);
     const isUnaffected =
       verdict.result === 'UNCHANGED' && verdict.previousProfile === undefined && isUpToDate(assessment);
-    if (detail === 'BRIEF' && isUnaffected && !context.force && !needsAttention)
+    if (detail === 'BRIEF' && isUnaffected && !verdict.unfrozen && !context.force && !needsAttention)
       return briefPlanOf(record, { result: 'UNCHANGED' }, 'CURRENT');
     return nodePlanOf(record, verdict, context);
   }
@@ -294,7 +303,10 @@ export class Planner {
     const isBasisCurrent = basis?.site.set?.revision === this.#revision;
     if (isBasisCurrent && basis.supports(record)) {
       const stored = storedVerdict(record, clock.now());
-      if (stored !== undefined) return stored;
+      if (stored !== undefined)
+        return (await candidate?.endsFreeze(record, stored, evaluation))
+          ? { ...stored, unfrozen: true }
+          : stored;
     }
     const verdict = await this.evaluate(record, evaluation);
     const isDelivering = record.state === 'RUNNING' && verdict.previousProfile !== undefined;
@@ -303,7 +315,7 @@ export class Planner {
     if (candidate === undefined || !isConfigured) return verdict;
     const brokenBy = await candidate.whyBroken(record, verdict, evaluation);
     const overlap = await candidate.overlap(record, verdict, evaluation);
-    const unfrozen = record.assessment?.isFrozen === true && !verdict.isFrozen;
+    const unfrozen = await candidate.endsFreeze(record, verdict, evaluation);
     return { ...verdict, brokenBy, ...overlap, unfrozen };
   }
 }

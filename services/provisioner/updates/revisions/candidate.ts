@@ -12,7 +12,7 @@ import { type AffectedRollouts, affectedRollouts } from './affected-rollouts.js'
 
 export interface CandidateSite {
   /** Plans with the current revision. */
-  readonly planner: Pick<Planner, 'evaluate'>;
+  readonly planner: Pick<Planner, 'evaluate' | 'isFrozen'>;
   readonly profiles: { readonly current: ProfileSet };
   /** Returns a planner that uses another set, and that leaves time for other work if its templates are slow. */
   readonly plannerFor: (set: ProfileSet, candidate?: PlannedCandidate) => Planner;
@@ -65,6 +65,11 @@ export class Candidate implements PlannedCandidate {
       earlierPaths: changedPaths(verdict).filter((path) => pending.has(path)),
       hasNewContent: current.fingerprint?.digest !== verdict.fingerprint?.digest,
     };
+  }
+
+  /** @throws the store's error; the signal's reason if it is aborted */
+  async endsFreeze(record: NodeRecord, verdict: Verdict, evaluation: PlanEvaluation): Promise<boolean> {
+    return !verdict.isFrozen && (await this.#site.planner.isFrozen(record, evaluation));
   }
 
   /** @throws the store's error */
