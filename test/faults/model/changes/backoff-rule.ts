@@ -1,12 +1,12 @@
 // Checks that a new machine whose content has failed is tried again soon after its content changes.
 
 import type { Simulation } from '../../simulation/simulation.js';
-import { hasProfile, isRejected, isSame } from './content.js';
+import { hasProfile, isSame } from './content.js';
 import type { Ledger } from './ledger.js';
 
 /** Well below the shortest backoff. */
 const maxWaitSeconds = 20;
-/** A machine that has rejected its payload does not reboot, so it may have no host until its next report. */
+/** A machine that was deferred or has rejected its payload does not reboot. It may have no host until its next report. */
 const reportSeconds = 60;
 
 /** Checks once a second from now on. Time counts only while the machine is up, and its owner can start a run. */
@@ -18,9 +18,9 @@ export function watchBackoffs(ledger: Ledger, simulation: Simulation): void {
       const canRun = phase === 'PROVISIONING' && owner?.isServing && owner.pause.record === undefined;
       const seconds = canRun && hasNewContent(ledger, identity) ? (waited.get(identity) ?? 0) + 1 : 0;
       waited.set(identity, seconds);
-      const hasRejected = isRejected(ledger.deliveriesTo(identity).at(-1)?.content.config);
+      const hasRebooted = ledger.lastOutcomes.get(identity) === 'PROVISIONED';
       ledger.require(
-        seconds !== maxWaitSeconds + (hasRejected ? reportSeconds : 0),
+        seconds !== maxWaitSeconds + (hasRebooted ? 0 : reportSeconds),
         `${identity} still backs off, although its content has changed`,
       );
     }

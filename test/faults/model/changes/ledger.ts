@@ -34,6 +34,8 @@ export interface Intent {
   /** True if the admin has gone back to the revision by its ID. */
   readonly isUndo?: boolean;
   readonly undo?: { readonly of: string; readonly isAutomatic: boolean } | undefined;
+  /** For an undo: the changes that the site names as withdrawn. */
+  withdraws?: readonly string[] | undefined;
   /** When the site acknowledged a stop. It is infinite while the stop has no answer. */
   stoppedAt?: number;
   wasTakenOver?: boolean;
@@ -95,6 +97,8 @@ export class Ledger {
   readonly bootedAt = new Map<string, number>();
   readonly deferredAt = new Map<string, number>();
   readonly confirmedAt = new Map<string, number>();
+  /** By machine: the outcome of its last run. */
+  readonly lastOutcomes = new Map<string, string>();
   /** By machine: until when it is switched off, which is infinite if it has gone. */
   readonly offUntil = new Map<string, number>();
   readonly disks = new Map<string, DirectoryDisk>();
@@ -188,16 +192,24 @@ export class Ledger {
     return this.disturbances.some((each) => each.until >= at && (kind ?? each.kind) === each.kind);
   }
 
-  /** Returns the publications that an undo withdraws: those after the last one of its revision. */
+  /**
+   * Returns the publications that an undo withdraws: those after the last one of its revision. The site may go back to
+   * an earlier one of that revision if the last one was itself withdrawn.
+   */
   withdrawnBy(undo: Intent): Published[] {
     const position = this.accepted.indexOf(undo);
     const earlier = this.publications.filter(
       ({ intent }) => position < 0 || this.accepted.indexOf(intent) < position,
     );
     const undone = earlier.findLastIndex(({ intent }) => intent.revisionId === this.#undoneRevision(undo));
+    const isPassedOver = ({ id }: Intent, index: number) =>
+      earlier.some(({ intent }) => intent.withdraws?.includes(id)) &&
+      earlier.slice(0, index).some(({ intent }) => undo.withdraws?.includes(intent.id));
     const target = earlier
       .slice(0, undone)
-      .findLastIndex(({ intent }) => intent.revisionId === undo.revisionId);
+      .findLastIndex(
+        ({ intent }, index) => intent.revisionId === undo.revisionId && !isPassedOver(intent, index),
+      );
     return earlier.slice(target + 1).filter(({ intent }) => intent.revisionId !== undo.revisionId);
   }
 

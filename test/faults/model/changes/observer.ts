@@ -52,6 +52,7 @@ export class Observer {
       if (change)
         this.updates.set(event.runId, { identity, change, revisionId: withoutSecrets(event.revision) });
     }
+    if (event.type === 'RUN_FINISHED') ledger.lastOutcomes.set(identity, outcome);
     if (event.type === 'RUN_FINISHED' && outcome === 'DEFERRED' && !ledger.deferredAt.has(identity))
       ledger.deferredAt.set(identity, ledger.now);
     if (event.type === 'NODE_CONFIRMED') ledger.confirmedAt.set(identity, ledger.now);
@@ -135,6 +136,7 @@ export class Observer {
     const before = this.changes.get(change.id);
     this.changes.set(change.id, change);
     const intent = ledger.intents.get(change.id) ?? this.#automaticUndo(change);
+    intent.withdraws = change.undo?.withdraws;
     if (before !== undefined && before.driver !== change.driver) {
       intent.wasTakenOver = true;
       const isOther = this.#memberOf(before.driver) !== this.#memberOf(change.driver);

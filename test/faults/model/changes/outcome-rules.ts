@@ -35,7 +35,7 @@ export function checkLatestChange(ledger: Ledger, resultOf: (id: string) => stri
   ledger.require(
     result === 'SUCCEEDED' ||
       result === 'NO_UPDATES' ||
-      (result === 'INCOMPLETE' && hasLateMachine(ledger, change)),
+      (result === 'INCOMPLETE' && (hasLateMachine(ledger, change) || hasBusyNode(ledger, change))),
     `${nameOf(change)} is ${result}, although nothing has failed`,
   );
   ledger.reach('a filtered change succeeds', result === 'SUCCEEDED' && change.scope !== undefined);
@@ -69,6 +69,18 @@ function hasLateMachine(ledger: Ledger, change: Intent): boolean {
   const isLate = ({ identity, admittedBy, at: sentAt }: Delivery) =>
     admittedBy === change && sentAt <= endedAt && (ledger.confirmedAt.get(identity) ?? endedAt) >= endedAt;
   return endedAt >= at + options.waitMs && ledger.deliveries.some(isLate);
+}
+
+/** Returns true if an earlier change has started to update a node since the review, so that its content was unknown. */
+function hasBusyNode(ledger: Ledger, change: Intent): boolean {
+  const { review, endedAt = 0 } = change;
+  return ledger.deliveries.some(
+    ({ identity, update, at }) =>
+      update !== undefined &&
+      at >= (review?.at ?? 0) &&
+      at <= endedAt &&
+      isUnreviewed(ledger, change, identity),
+  );
 }
 
 /** A crash can repeat an event, but must not lose one. */

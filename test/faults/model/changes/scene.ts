@@ -47,6 +47,8 @@ export class Scene {
   admin!: Admin;
   readonly #disks = memoryDirectory();
   readonly #secrets = memoryDirectory();
+  /** When a process was last killed, unless the site has settled since. */
+  #killedAt: number | undefined;
 
   /** Returns a site whose nodes have confirmed the first revision. */
   static async open({
@@ -171,6 +173,7 @@ export class Scene {
       this.#running.find(({ instance }) => instance === change?.driver) ?? simulation.provisioner;
     if (driver === undefined) return;
     ledger.note(`${driver.name ?? 'the provisioner'} is killed for ${downMs} ms`);
+    this.#killedAt = ledger.now;
     if (change?.phase === 'PUBLISHING' && change.driver === driver.instance) {
       const hasPublished = ledger.current?.id === change.id;
       const isAnnounced = simulation.history.events.some((event) => Object(event).change === change.id);
@@ -198,7 +201,11 @@ export class Scene {
     await this.untilServing();
     this.resume();
     const allOnAt = Math.max(...[...ledger.offUntil.values()].filter(Number.isFinite));
-    await simulation.advance(Math.max(0, allOnAt + catchUpMs - ledger.now));
+    // A process that was down has missed the check-ins of the nodes that returned meanwhile.
+    const wasInterrupted = this.#killedAt !== undefined && this.#killedAt < allOnAt + catchUpMs;
+    this.#killedAt = undefined;
+    const catchUpFrom = wasInterrupted ? Math.max(allOnAt, ledger.now) : allOnAt;
+    await simulation.advance(Math.max(0, catchUpFrom + catchUpMs - ledger.now));
     await this.until(() => this.#isAtRest, 'the end of every change');
     const { changes } = await this.admin.history();
     checkLatestChange(ledger, (id) => changes.find((each) => each.id === id)?.result);
