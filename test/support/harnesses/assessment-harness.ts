@@ -12,7 +12,7 @@ import { HealthCache } from '../../../services/provisioner/monitoring/selection/
 import { NodeSelector } from '../../../services/provisioner/monitoring/selection/selector.js';
 import { NodeRecords } from '../../../services/provisioner/state/records/node-records.js';
 import { Assessor } from '../../../services/provisioner/updates/installations/assessor.js';
-import { BasisSource } from '../../../services/provisioner/updates/plan/basis.js';
+import { type BasisOptions, BasisSource } from '../../../services/provisioner/updates/plan/basis.js';
 import {
   Planner,
   type PlannerOptions,
@@ -68,14 +68,15 @@ export async function assessedSite(set: ProfileSet) {
   const state = { logId: 'log' };
   const bindings = new Map<string, Binding>();
   const helper = new ProfileHelper({ profiles, helper: undefined, labelsOf: () => ({}), clock });
-  const basis = new BasisSource({
+  const basisOptions: BasisOptions = {
     settings: () => config,
     profiles,
     issuer: undefined,
     deliveries,
     bindingOf: (name) => bindings.get(name),
     logId: () => state.logId,
-  });
+  };
+  const basis = new BasisSource(basisOptions);
   const site = new SiteWatch({
     listRefusals: async () => ({ refusals: [], unavailable: ['no discovery'] }) as never,
     loadRollouts: async () => quietSite,
@@ -139,6 +140,7 @@ export async function assessedSite(set: ProfileSet) {
       health,
       nodes,
       options,
+      basisOptions,
       planner,
       helper,
       evaluator,

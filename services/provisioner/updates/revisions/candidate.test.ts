@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
 import { oneProfile } from '../../../../test/support/profiles.js';
 import type { ProfileHelper } from '../../content/profiles/profile-helper.js';
+import { BasisSource } from '../plan/basis.js';
 import { Planner } from '../plan/planner.js';
 import { Candidate, type CandidateSite } from './candidate.js';
 
@@ -30,4 +31,32 @@ test('ends a page early if its failing nodes are slow to compare, and continues 
   expect(await pageAfter('')).toEqual(['ab', 'ab', false]);
   expect(await pageAfter('b')).toEqual(['cd', 'cd', false]);
   expect(await pageAfter('d')).toEqual(['e', 'e', true]);
+});
+
+test.each([
+  ['names a freeze that no assessment shows yet', false, true],
+  ['does not name a freeze that has already ended', true, false],
+])('%s', async (_, wasFrozen, isFrozen) => {
+  const open = await setOf({ 'profiles.yaml': oneProfile('files: [{ path: f, content: text }]') });
+  const frozen = await setOf({
+    'profiles.yaml': 'profiles: [{ name: hold, match: { identity: a }, defer: held }]',
+  });
+  const site = await assessedSite(open);
+  await site.deliver('a');
+  site.profiles.current = wasFrozen ? frozen : open;
+  await site.settle();
+  site.profiles.current = isFrozen ? frozen : open;
+
+  const plannerFor: CandidateSite['plannerFor'] = (current, candidate) => {
+    const profiles = {
+      ...site.profiles,
+      current,
+      status: { ...site.profiles.status, revision: current.revision },
+    };
+    const basis = new BasisSource({ ...site.basisOptions, profiles });
+    return new Planner({ ...site.options, profiles, basis, helper: site.helper.withSet(current), candidate });
+  };
+  const { planner } = new Candidate('id', {} as never, open, { ...site, plannerFor } as never);
+  const { nodes } = await site.page({ reuseAssessments: true, change: 'BRIEF' }, planner);
+  expect(nodes.map(({ unfrozen = false }) => unfrozen)).toEqual([isFrozen]);
 });

@@ -120,15 +120,6 @@ describe('a change that adds the role of a waiting machine', () => {
   });
 });
 
-test('only the change that ends a freeze names it, even if the node was not assessed in between', async () => {
-  const scene = await Scene.open({ nodes });
-  await apply(scene, { frozen: ['db1'] }, { allowDeferred: true });
-  const ending = await apply(scene, { frozen: [] });
-  const next = await applyAndSettle(scene, { web: 'web 1' });
-  expect((await listed(scene, ending)).unfrozen?.first).toEqual(['db1']);
-  expect((await listed(scene, next)).unfrozen).toBeUndefined();
-});
-
 describe('an automatic undo', () => {
   test('names the freeze that it ends', async () => {
     const scene = await Scene.open({ nodes });
