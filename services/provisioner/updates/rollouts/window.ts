@@ -37,6 +37,7 @@ export interface Task extends PlacedNode {
   deadline: number;
   /** Until when the node's owner may keep an update pending. */
   ownerDeadline: number;
+  isOwnerChecked?: boolean;
   /** Why the last attempt did not start the work. */
   refusal?: Refusal | undefined;
   /** The time of the node's last known report of a download, by its owner's clock. */
@@ -193,8 +194,10 @@ export class Window {
       const receipt = record && claim && operations[operation].receiptIn?.(claim, record);
       this.#followUpgrade(task, record, result);
       // The wait for an update's result starts when it is sent, so that a delay at the site is not the node's failure.
-      if (receipt && record?.update?.state === 'PENDING')
+      if (receipt && record?.update?.state === 'PENDING') {
+        if (task.state !== 'UNANSWERED' && now >= task.ownerDeadline) await this.#allowForTakeover(task);
         task.deadline = Math.max(task.deadline, Math.min(now, task.ownerDeadline) + waitMs + recordLagMs);
+      }
       if (result) this.#conclude(task, this.#endingOf(result), record);
       else if (claim && task.state === 'UNANSWERED' && receipt !== undefined)
         await this.#accept(task, claim, receipt);
@@ -320,9 +323,9 @@ export class Window {
     if (task.held === undefined) throw lostClaimError(task);
     task.state = 'ACCEPTED';
     task.refusal = undefined;
-    const waitEndsAt = clock.monotonic() + this.#rollout.waitMs;
-    task.ownerDeadline = waitEndsAt + maxTakeoverMs;
-    if (claim.operation === 'UPDATE') task.deadline = waitEndsAt + recordLagMs;
+    task.ownerDeadline = clock.monotonic() + this.#rollout.waitMs;
+    task.isOwnerChecked = false;
+    if (claim.operation === 'UPDATE') task.deadline = task.ownerDeadline + recordLagMs;
   }
 
   async #cancel(task: Task): Promise<void> {
@@ -341,6 +344,13 @@ export class Window {
       };
       log.warn(fields, 'cannot cancel an update; its owner checks the rollout before it configures the node');
     }
+  }
+
+  /** Extends the deadline of an overdue pending update once, if the node's owner does not answer. */
+  async #allowForTakeover(task: Task): Promise<void> {
+    if (task.isOwnerChecked) return;
+    task.isOwnerChecked = true;
+    if ('reason' in (await this.#context.storedRecords([task.identity]))) task.ownerDeadline += maxTakeoverMs;
   }
 
   #expire(task: Task): void {
