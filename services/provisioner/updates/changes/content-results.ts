@@ -192,7 +192,8 @@ export class ContentResults implements EventSink {
   async #noteIfLate({ identity }: NodeRecord, { rollout, reason }: ContentFailure): Promise<void> {
     if (!rollout || !isLastingFailure(reason)) return;
     const note = (it: Rollout) => {
-      const mayBeLate = it.counts.FAILED + it.counts.UNFINISHED > 0;
+      // The driver of a stopping rollout can give up on the node before it sees this record.
+      const mayBeLate = it.stop !== undefined || it.counts.FAILED + it.counts.UNFINISHED > 0;
       return mayBeLate && it.lateFailure === undefined ? { ...it, lateFailure: identity } : it;
     };
     // The store logs its own outages.
