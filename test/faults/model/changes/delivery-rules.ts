@@ -58,7 +58,11 @@ function checkFirstNode(ledger: Ledger, delivery: Delivery, change: Intent, subj
     isTested || other === undefined,
     `${subject} with untested content while ${other?.identity} is being updated`,
   );
-  const first = ledger.deliveriesOf(change).find((each) => isSibling(each) && each.hook !== undefined);
+  // A forced update runs no hook on a node that already has its content.
+  const hasResult = ({ identity, content, hook }: Delivery) =>
+    hook !== undefined ||
+    ledger.deliveriesTo(identity).some((each) => each.hook?.hasPassed && isSame(each.content, content));
+  const first = ledger.deliveriesOf(change).find((each) => isSibling(each) && hasResult(each));
   ledger.require(
     first?.hook?.hasPassed !== false,
     `${subject} after the profile's first node ${first?.identity} has failed`,
