@@ -1,6 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { v7 } from 'uuid';
 import { expect, test } from 'vitest';
+import type { NodeRecord } from '../../model/node-record.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
 import { type ChangeHistory, findChange, readChanges } from './change-history.js';
 import { ContentResults, type ContentResultsOptions } from './content-results.js';
 
@@ -43,6 +45,30 @@ const failure = rollout(2, 'web1', 'FAILED');
 test('a change stops counting as failed once its content has succeeded on the failed node', async () => {
   expect(await resultWith([failure])).toBe('FAILED');
   expect(await resultWith([rollout(3, 'web1', 'SUCCEEDED'), failure])).toBe('SUCCEEDED');
+});
+
+test('a failure that is reported while its rollout stops still counts when the record has dropped it', async () => {
+  const counts = { FAILED: 0, SUCCEEDED: 0, UNFINISHED: 0 };
+  let stopping = { ...failure, state: 'STOPPING', stop: { reason: 'OPERATOR' }, counts, results: [] };
+  const results = new ContentResults({
+    store: new MemoryKeyedStore(),
+    rollouts: {
+      change: async (_id: string, edit: (it: object) => typeof stopping) => {
+        stopping = edit(stopping);
+      },
+    },
+  } as unknown as ContentResultsOptions);
+  const update = {
+    state: 'FAILED',
+    reason: 'ACTIVATION_FAILED',
+    rollout: stopping.id,
+    runId: v7(),
+    revision,
+  };
+  await results.adopt([{ identity: 'web1', state: 'CONFIRMED', update } as unknown as NodeRecord]);
+  expect(await resultWith([{ ...stopping, state: 'STOPPED', counts: { ...counts, UNFINISHED: 1 } }])).toBe(
+    'FAILED',
+  );
 });
 
 test('a later success on another node does not end a failure', async () => {
