@@ -116,7 +116,7 @@ export class ChangeDriver {
     const stored = change.machines;
     if (!stored?.awaited) return change;
     this.#machines ??= new WaitingMachines(rolloutSite, await store.machinesOf(change), stored);
-    let machines = await this.#machines.poll(change);
+    let machines = await this.#machines.poll(change, rollout !== undefined && isActive(rollout));
     const { failed, configured, awaited, unfinished } = machines;
     // Like the first node of a profile, a machine needs no second failure unless another one has accepted the revision.
     const limit = configured === 0 ? 1 : change.options.maxFailures - (rollout?.failures ?? 0);

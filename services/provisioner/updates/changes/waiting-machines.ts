@@ -32,14 +32,19 @@ export class WaitingMachines {
     this.#machines = { ...stored, configured: 0, failed: failures.length, unfinished: 0, skipped: 0 };
   }
 
-  /** Reads the next records, and returns the results so far. @throws the store's error */
-  async poll(change: Change): Promise<Machines> {
+  /**
+   * Reads the next records, and returns the results so far.
+   *
+   * @param isRolling true while the change's rollout runs. No machine is late then, because waiting delays nothing.
+   * @throws the store's error
+   */
+  async poll(change: Change, isRolling = false): Promise<Machines> {
     const names = this.#awaited.slice(0, recordsPerPoll);
     const found = names.length === 0 ? [] : await this.#site.records(names);
     const records = new Map<string, NodeRecord>(found.map((record) => [record.identity, record]));
     const next = { ...this.#machines, failures: [...this.#machines.failures] };
     const now = this.#site.clock.now();
-    const isLate = now >= next.since + change.options.waitMs;
+    const isLate = !isRolling && now >= next.since + change.options.waitMs;
     this.#awaited.splice(0, names.length);
     for (const identity of names) {
       const record = records.get(identity);
