@@ -175,7 +175,10 @@ export interface NodeNames {
   count: number;
 }
 
-/** The first configurations of the machines that were waiting for a change's revision. The change waits for up to its `wait`. */
+/**
+ * The first configurations of the machines that were waiting for a change's revision. The change waits for its `wait`, or
+ * for as long as its rollout runs.
+ */
 export interface WaitingMachines {
   /** The number of machines that have no result yet. */
   awaited: number;
