@@ -60,7 +60,8 @@ export class UncertainChangeError extends Error {
 const maxProposals = 5;
 /** Each can take the whole deadline of a call that checks the fleet. */
 const maxSends = 2;
-const pollIntervalMs = 200;
+/** Most changes advance at once, and each poll reads the site's whole history. */
+const pollIntervalMs = { first: 200, max: 1_000 };
 const outageCodes: readonly status[] = [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED];
 
 /** Methods reject with the error of a call. */
@@ -132,7 +133,7 @@ export class ChangeApi {
     let answeredAt = performance.now();
     let isReachable = true;
     let isStopped = false;
-    for (;;) {
+    for (let delayMs = pollIntervalMs.first; ; delayMs = Math.min(delayMs * 1.2, pollIntervalMs.max)) {
       if (interrupt?.aborted && !isStopped) {
         await this.stop(id);
         isStopped = true;
@@ -151,7 +152,7 @@ export class ChangeApi {
         isReachable = false;
       }
       // Unlike the timers of Clock, this one keeps the process alive.
-      await setTimeout(pollIntervalMs);
+      await setTimeout(delayMs);
     }
   }
 

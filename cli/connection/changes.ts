@@ -34,7 +34,7 @@ export function listChanges({ call }: Caller, timeoutMs?: number): Promise<ListC
  * Finds what an ID names.
  *
  * @param typed the ID of a rollout, a change, a revision or a commit, or its beginning
- * @throws CommandError with the exit code `notFound` for an unknown ID, or UsageError for a short or ambiguous one
+ * @throws CommandError with the exit code `notFound` if no single change matches, or UsageError for a short ID or several rollouts
  */
 export async function resolveId(caller: Caller, typed: string): Promise<Resolved> {
   const id = typed.trim().toLowerCase();

@@ -4,7 +4,10 @@ import { shortChange } from '../../../shared/model/change-id.js';
 import { count } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
 import { confirm, describeQuestion, type Question } from '../../confirm.js';
+import { listChanges } from '../../connection/changes.js';
 import { labelSite } from '../../connection/site-label.js';
+import { examples, failedChangeAdvice } from '../../presentation/describe/attention.js';
+import { changeName } from '../../presentation/describe/changes.js';
 import { wrap } from '../../presentation/text/wrap.js';
 import { textOutput } from '../../rollout/follow.js';
 import { leftOutText, noUpdateText } from '../../rollout/left-out.js';
@@ -38,7 +41,7 @@ export async function askAndApply(
   if (!proposal.publishes && selected.length + booting.length === 0) {
     terminal.err(leftOutText(leftOut));
     write(noUpdateText(leftOut));
-    return { document };
+    return { document, error: await earlierFailure(review, context) };
   }
   const question = questionOf(review, context);
   if (flags.dryRun) {
@@ -77,6 +80,22 @@ export async function askAboutSkipped(first: Review, outcome: Outcome, context: 
   const { document, error } = await askAndApply(review, context, `the change is applied, but ${left}`);
   const allResults = document.results && [...results, ...document.results];
   return { document: { ...document, ...(allResults && { results: allResults }), published }, error };
+}
+
+/** Keeps a repeated job from passing while its change still fails on a machine. The job of another commit only warns. */
+async function earlierFailure(
+  { proposal }: Review,
+  { flags, provisioner, terminal }: Context,
+): Promise<CommandError | undefined> {
+  const listed = (await listChanges(provisioner))?.changes ?? [];
+  const change = listed.find(({ machines }) => machines?.stillFailing.length);
+  const names = change?.machines?.stillFailing ?? [];
+  if (change === undefined) return undefined;
+  const message = `change ${changeName(change)} still fails on ${examples(names, names.length)}. ${failedChangeAdvice(change)}`;
+  const isRepeated = change.revision === proposal.response.id && change.commit === proposal.candidate.commit;
+  if (isRepeated && !flags.dryRun) return new CommandError(message);
+  terminal.err(`warning: ${message}\n`);
+  return undefined;
 }
 
 function questionOf(

@@ -573,7 +573,7 @@ describe('the result', () => {
 
   it('advises to apply again if the review did not show a node', async () => {
     const { apply } = setUp({ GetChange: changeWith({ leftOut: { unreviewed: 2 } }) });
-    expect((await apply(['--yes'])).err).toMatch(/did not show 2 nodes.*; apply again\n$/);
+    expect((await apply(['--yes'])).err).toMatch(/2 nodes became outdated after its review; apply again\n$/);
   });
 
   it.each(['', 'r1'])(

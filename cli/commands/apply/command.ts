@@ -126,7 +126,7 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
 }
 
 function runnerFor(older: string | undefined, { flags, provisioner, terminal }: Omit<Context, 'runner'>) {
-  if (older === undefined) return new StoredRunner(provisioner.call, flags);
+  if (older === undefined) return new StoredRunner(provisioner.call, flags, terminal);
   const problem = `needs version 0.6.0 or newer, but ${printable(older)}; upgrade it`;
   if (flags.undo !== undefined) throw new CommandError(`--undo ${problem}, or go back with --revision`);
   if (flags.undoOnFailure) throw new CommandError(`--undo-on-failure ${problem}, or leave the flag out`);

@@ -16,6 +16,7 @@ import type { Connection } from '../../connection/connect.js';
 import { profileInputPages } from '../../connection/profile-inputs.js';
 import { recordPages } from '../../connection/records.js';
 import { fetchBundle } from '../../connection/revisions.js';
+import { examples } from '../../presentation/describe/attention.js';
 import {
   type ComparedInput,
   compareNodes,
@@ -24,6 +25,7 @@ import {
   defaultLimits,
 } from '../../presentation/diff/report.js';
 import { type ReportNodes, withNodeProgress } from '../../presentation/text/progress.js';
+import type { Terminal } from '../../terminal.js';
 import { type Proposal, readStored } from './proposal.js';
 import type { ChangePlan, Context } from './runner.js';
 
@@ -61,10 +63,19 @@ export async function compareWithNodes(
     const set = replaces ? (await loadBundle(current)).set : candidate.set;
     const compare = (baselines: Baselines) =>
       withNodeProgress(terminal, 'Comparing the text', (report) =>
-        compareNodes(set, candidate.set, inputsOf(provisioner, baselines, currentId, report), diffLimits),
+        compareNodes(
+          set,
+          candidate.set,
+          inputsOf(provisioner, baselines, currentId, report, terminal),
+          diffLimits,
+        ),
       );
     const changing = namesOf(plan.nodes.filter(({ result }) => result !== PlanResult.UNCHANGED));
     const baselines = await baselinesOf(provisioner, changing);
+    const unknown = plan.nodes.filter(
+      ({ reason, previousProfile }) => reason === 'NO_DELIVERY' || previousProfile === '',
+    );
+    warnOfUnknownFiles(namesOf(unknown), terminal);
     const nodeDiff = await compare(baselines);
     const needsDiff = publishes && (flags.json || nodeDiff.groups.length === 0);
     if (!needsDiff) return { files, nodeDiff };
@@ -119,10 +130,13 @@ async function* inputsOf(
   baselines: Baselines,
   currentId: string,
   report: ReportNodes,
+  terminal: Terminal,
 ): AsyncGenerator<ComparedInput> {
   const total = [...baselines.values()].reduce((sum, names) => sum + names.length, 0);
   for (const [id, names] of baselines) {
-    const oldSet = id === currentId || id === '' ? undefined : await storedSet(connection, id);
+    const isEarlier = id !== currentId && id !== '';
+    const oldSet = isEarlier ? await storedSet(connection, id) : undefined;
+    if (isEarlier && oldSet === undefined) warnOfUnknownFiles(names, terminal);
     for (const filter of filtersOf(names)) {
       for await (const page of profileInputPages(connection, filter))
         yield* page.map((input) => ({ ...input, oldSet }));
@@ -140,6 +154,13 @@ async function storedSet({ call }: Connection<unknown>, id: string): Promise<Pro
     if (isGone || error instanceof ConfigError) return undefined;
     throw error;
   }
+}
+
+function warnOfUnknownFiles(names: readonly string[], terminal: Terminal): void {
+  if (names.length === 0) return;
+  terminal.err(
+    `warning: the site does not have the current text of the files on ${examples(names, names.length)}, so the diff's old side may be wrong\n`,
+  );
 }
 
 function* filtersOf(names: readonly string[]): Generator<NodeFilter> {

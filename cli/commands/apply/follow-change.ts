@@ -215,7 +215,7 @@ function resultError(
     return new CommandError(`change ${shortChange(change.id)} has failed; "slipway status" names the nodes`);
   if (leftOut?.unreviewed)
     return new CommandError(
-      `the change is incomplete, because its review did not show ${count(leftOut.unreviewed, 'node')} with a pending update; apply again`,
+      `the change is incomplete, because ${count(leftOut.unreviewed, 'node')} became outdated after its review; apply again`,
     );
   const isCutShort = interrupt.aborted && result === ChangeResult.INCOMPLETE;
   if (isCutShort || (machines?.unfinished && !allowAbsent)) return new SilentExitError(exitCodes.failed);

@@ -14,6 +14,7 @@ import { CommandError } from '../../command-error.js';
 import type { ReportNodes } from '../../presentation/text/progress.js';
 import type { Call } from '../../rollout/follow.js';
 import { waitMsOf } from '../../rollout/start.js';
+import type { Terminal } from '../../terminal.js';
 import type { Proposal } from './proposal.js';
 import {
   type Approval,
@@ -30,8 +31,10 @@ export class StoredRunner implements ChangeRunner {
   readonly #call: Call;
   readonly #api: ChangeApi;
   readonly #flags: Flags;
+  readonly #terminal: Terminal;
 
-  constructor(call: Call, flags: Flags) {
+  constructor(call: Call, flags: Flags, terminal: Terminal) {
+    this.#terminal = terminal;
     this.#call = call;
     this.#api = new ChangeApi(call);
     this.#flags = flags;
@@ -59,6 +62,10 @@ export class StoredRunner implements ChangeRunner {
     onStarted: (change: Change) => void,
   ): Promise<Change> {
     const request = requestOf(approval, this.#flags);
+    if (approval.reviewed && !request.reviewed)
+      this.#terminal.err(
+        'warning: the review has too many nodes to send, so the change updates every outdated node in its scope\n',
+      );
     const wait = { maxOutageMs: waitMsOf(this.#flags), interrupt };
     const change = await this.#api.apply(approval.proposal.source, request, wait).catch((error: unknown) => {
       if (error instanceof UncertainChangeError)

@@ -134,5 +134,6 @@ export function changeService(changes: Changes | undefined, log: Logger): Served
 
 async function withUndo(site: Changes, history: ChangeHistory, change: ListedChange) {
   const mayNeedUndo = change.result === 'FAILED' && change.undoneBy === undefined;
-  return toWireChange(change, mayNeedUndo ? await site.advisedUndo(history, change) : undefined);
+  if (!mayNeedUndo) return toWireChange(change);
+  return toWireChange(change, await site.advisedUndo(history, change), await site.failingMachines(change));
 }

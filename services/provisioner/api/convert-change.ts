@@ -13,7 +13,7 @@ import type { FoundUndo } from '../updates/changes/undo.js';
 import { toWireNodePlan, toWirePlan } from './convert-plan.js';
 import { defaultWaitMs } from './rollout-service.js';
 
-export function toWireChange(change: ListedChange, advised?: FoundUndo): Change {
+export function toWireChange(change: ListedChange, advised?: FoundUndo, stillFailing: string[] = []): Change {
   const { id, revision, previousRevision, commit, stop, files, paths, undo, leftOut } = change;
   return {
     id,
@@ -43,7 +43,7 @@ export function toWireChange(change: ListedChange, advised?: FoundUndo): Change 
     undoFailedOn: advised?.failedOn ?? '',
     title: change.title,
     author: change.author,
-    machines: change.machines,
+    machines: change.machines && { ...change.machines, stillFailing },
     frozen: change.frozen,
     unfrozen: change.unfrozen,
   };

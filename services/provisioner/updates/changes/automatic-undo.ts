@@ -9,7 +9,7 @@ import type { Change } from './change.js';
 import { type ChangeHistory, findChange } from './change-history.js';
 import type { FailedNode } from './content-results.js';
 import type { ChangeContext } from './context.js';
-import type { UndoFinder } from './undo.js';
+import { hasContent, type UndoFinder } from './undo.js';
 
 export type UndoDecision = { readonly target: Publication } | { readonly declined: string };
 
@@ -24,6 +24,8 @@ export function whyNotFailed(
   if (isStopped || stop?.reason === 'OPERATOR' || rollout?.resumedBy)
     return 'an operator has stopped or resumed its rollout';
   if (machines?.isOverLimit) return undefined;
+  if (stop === undefined && machines?.repeated)
+    return 'a machine that has failed was already failing before the change';
   if (stop === undefined) return 'its failures did not reach the limit of --max-failures';
   if (['PAUSED', 'NOT_READY'].includes(stop.reason))
     return 'its rollout stopped because the site was paused or not ready';
@@ -46,7 +48,8 @@ export async function decideUndo(
     return { declined: 'another revision has been published since' };
   if (context.isPaused()) return { declined: 'the site is paused' };
   const failed = await finder.failedWith(change.revision);
-  if (!change.machines?.failed && !failed.some((node) => isProof(node, change)))
+  const hasFailedMachine = change.machines !== undefined && change.machines.failed > change.machines.repeated;
+  if (!hasFailedMachine && !failed.some((node) => isProof(node, change)))
     return {
       declined:
         'no node has shown that the content is at fault, so the cause may be an outage or a fault of the node',
@@ -63,11 +66,13 @@ export async function decideUndo(
     return 'target' in found && found.target.id === replaced.id;
   };
   for (const { record, failure } of failed) {
-    const { isInstalled, isFrozen } = await candidate.planner.evaluator.content(record);
+    const verdict = await candidate.planner.evaluator.content(record);
     // A node whose agent has fallen back keeps the new files, so only the search of a manual undo can tell.
     // A node that would be frozen again passes this check. `startChange` then refuses the undo with a clearer reason.
     const hasWorked =
-      failure.failureCause === 'AGENT_FELL_BACK' ? await isUndoTarget() : isInstalled || isFrozen;
+      failure.failureCause === 'AGENT_FELL_BACK'
+        ? await isUndoTarget()
+        : hasContent(record, verdict) || verdict.isFrozen;
     if (!hasWorked)
       return {
         declined: `${earlier} does not give ${record.identity} what it had; the cause may be today's secrets or facts, an earlier change or a restore`,

@@ -1,9 +1,9 @@
 // Drives one change from its publication to its result. Every step can be repeated by the member that takes over.
 //
 // A change is stored as PUBLISHING before its revision becomes current. It is SELECTING while its nodes are planned and
-// its rollout is started, ROLLING until that rollout has ended and no waiting machine is awaited, and then ENDED. For example,
-// a member crashes between storing a change and publishing it. The next driver finds the change in PUBLISHING, ensures that the publication can
-// no longer arrive, and deletes the change.
+// its rollout is started, ROLLING until that rollout has ended and no machine is awaited, and then ENDED. For example, a
+// member crashes between storing a change and publishing it. The next driver finds the change in PUBLISHING, ensures that
+// the publication can no longer arrive, and deletes the change.
 
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -11,7 +11,6 @@ import { v7 } from 'uuid';
 import { sleep } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { shortChange } from '../../../../shared/model/change-id.js';
-import { count } from '../../../../shared/text.js';
 import { ControlError } from '../../model/control-error.js';
 import { isRestoredSince } from '../../model/restored.js';
 import { SelectionError } from '../../monitoring/selection/selector.js';
@@ -25,7 +24,7 @@ import { withdrawalTo } from './publications.js';
 import { selectNodes } from './select-nodes.js';
 import { BreakageError, type ChangeRequest } from './start-change.js';
 import type { UndoFinder } from './undo.js';
-import { WaitingMachines } from './waiting-machines.js';
+import { failureText, machineStop, WaitingMachines } from './waiting-machines.js';
 
 export interface DriverContext extends ChangeContext {
   readonly finder: UndoFinder;
@@ -118,20 +117,21 @@ export class ChangeDriver {
     this.#machines ??= new WaitingMachines(rolloutSite, await store.machinesOf(change), stored);
     let machines = await this.#machines.poll(change, rollout !== undefined && isActive(rollout));
     const { failed, configured, awaited, unfinished } = machines;
-    // Like the first node of a profile, a machine needs no second failure unless another one has accepted the revision.
-    const limit = configured === 0 ? 1 : change.options.maxFailures - (rollout?.failures ?? 0);
-    const isOverLimit = failed > 0 && failed >= limit;
-    if (isOverLimit && rollout !== undefined) {
-      const stop = {
-        reason: configured === 0 ? 'FIRST_NODE_FAILED' : 'MAX_FAILURES',
-        message: failureText(machines),
-      };
+    const stop = machineStop(change, machines, rollout);
+    if (stop !== undefined && rollout !== undefined)
       await rolloutSite.store.change(rollout.id, (it) => (isActive(it) ? draining(it, stop) : it));
-    }
     // An undo must not wait for the remaining machines.
     const hasStopped = rollout !== undefined && !isActive(rollout) && (rollout.stop ?? failureStop(rollout));
-    if (isOverLimit || change.isStopped || hasStopped)
-      machines = { ...machines, awaited: 0, unfinished: unfinished + awaited, isOverLimit };
+    if (stop !== undefined || change.isStopped || hasStopped) {
+      // A rollout that can be resumed shows by itself that the change is incomplete.
+      const counter = rollout === undefined || rollout.state === 'FINISHED' ? 'unfinished' : 'skipped';
+      machines = {
+        ...machines,
+        awaited: 0,
+        [counter]: machines[counter] + awaited,
+        isOverLimit: stop !== undefined,
+      };
+    }
     if (isDeepStrictEqual(machines, stored)) return change;
     const total = awaited + configured + failed + unfinished + machines.skipped;
     return await this.#save((it) => ({ ...it, machines: total > 0 ? machines : undefined }));
@@ -153,7 +153,7 @@ export class ChangeDriver {
     const { machines } = change;
     const failed = rollout === undefined ? [] : await this.#context.results.failedIn([rollout]);
     const result = failed.length > 0 ? 'FAILED' : ownResult(change, rollout);
-    // Released commands learn of a failure without a rollout only from this.
+    // Without a rollout, released commands exit with 1 only if `stop` is set.
     const stop =
       rollout === undefined && machines?.failed
         ? { reason: 'FIRST_CONFIGURATION_FAILED', message: failureText(machines) }
@@ -294,12 +294,7 @@ export class ChangeDriver {
 
 function awaitedMachines(awaited: number, since: number): Machines | undefined {
   if (awaited === 0) return undefined;
-  return { since, awaited, configured: 0, failed: 0, unfinished: 0, skipped: 0, failures: [] };
-}
-
-function failureText({ failed, failures }: Machines): string {
-  const others = failed > 1 ? ` and ${count(failed - 1, 'other machine')}` : '';
-  return `the first configuration failed on ${failures[0]?.identity}${others}`;
+  return { since, awaited, configured: 0, failed: 0, repeated: 0, unfinished: 0, skipped: 0, failures: [] };
 }
 
 function refuseIfStopped({ isStopped }: Change): void {

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { Space } from '../../state/store/space.js';
-import { type Change, changeSchema } from './change.js';
+import { type Change, changeSchema, type EarlierFailures } from './change.js';
 import type { ScopeOptions } from './scope.js';
 
 export const scopePageSchema = z.array(z.string());
@@ -14,7 +14,7 @@ const namesPerPage = 500;
 export class ChangeStore {
   /** Keyed by the change's ID. */
   readonly #changes: Space<Change>;
-  /** Has the keys `ID/N`, `ID/skipped/N` and `ID/machines/N`, in which N is the page's number. */
+  /** Has the keys `ID/N` for the reviewed names and `ID/LIST/N` for the other lists, in which N is the page's number. */
   readonly #scopes: Space<string[]>;
 
   constructor(store: KeyedStore) {
@@ -26,20 +26,26 @@ export class ChangeStore {
   async create(
     given: Omit<Change, 'scope'>,
     { reviewed, skipped = new Set(), ...scope }: ScopeOptions,
-    machines: readonly string[],
+    machines: EarlierFailures,
   ): Promise<Change | undefined> {
-    const lists = { '': [...(reviewed?.names ?? [])], 'skipped/': [...skipped], 'machines/': machines };
-    // A list of identities can exceed the limit on a value, and the review has shown each of them.
-    const since = scope.filter.identities === undefined ? reviewed?.at : undefined;
+    // A list of identities can exceed the limit on a value.
+    const { identities, ...filter } = scope.filter;
+    const lists = {
+      '': [...(reviewed?.names ?? [])],
+      'identities/': identities ?? [],
+      'skipped/': [...skipped],
+      'machines/': [...machines].map((entry) => entry.join(' ')),
+    };
+    const identityPages = identities && pageCount(identities);
     const named = {
       filter: {},
       namePages: pageCount(lists['']),
-      arrivals: since === undefined ? undefined : { filter: scope.filter, since },
+      arrivals: reviewed?.at === undefined ? undefined : { filter, identityPages, since: reviewed.at },
     };
     const change: Change = {
       ...given,
       scope: { ...scope, ...(reviewed && named), skippedPages: pageCount(lists['skipped/']) },
-      machinePages: pageCount(machines),
+      machinePages: pageCount(lists['machines/']),
     };
     if (!(await this.#changes.at(change.id).create(change))) return undefined;
     for (const [list, names] of Object.entries(lists))
@@ -58,11 +64,14 @@ export class ChangeStore {
     const skipped = await this.#names(`${id}/skipped/`, skippedPages);
     if (namePages === undefined) return { ...scope, skipped };
     const reviewed = { names: await this.#names(`${id}/`, namePages), at: arrivals?.since };
-    return { ...scope, filter: arrivals?.filter ?? {}, skipped, reviewed };
+    const pages = arrivals?.identityPages;
+    const identities = pages === undefined ? undefined : [...(await this.#names(`${id}/identities/`, pages))];
+    return { ...scope, filter: { ...arrivals?.filter, identities }, skipped, reviewed };
   }
 
-  machinesOf({ id, machinePages }: Change): Promise<Set<string>> {
-    return this.#names(`${id}/machines/`, machinePages);
+  async machinesOf({ id, machinePages }: Change): Promise<EarlierFailures> {
+    const entries = await this.#names(`${id}/machines/`, machinePages);
+    return new Map([...entries].map((entry) => entry.split(' ') as [string, string]));
   }
 
   /** Call it once the change has ended, because the names grow with the fleet. */

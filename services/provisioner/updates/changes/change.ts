@@ -28,8 +28,8 @@ const scopeSchema = z.object({
   from: text,
   /** If set, the reviewed names in this many pages replace `filter`. */
   namePages: number.optional(),
-  /** With `namePages`: the filter for the machines that have arrived since the review, and the time of that. */
-  arrivals: z.object({ filter: filterSchema, since: number }).optional(),
+  /** With `namePages`: the filter for the machines that have arrived since the review, and when the review began. */
+  arrivals: z.object({ filter: filterSchema, identityPages: number.optional(), since: number }).optional(),
   skippedPages: number.optional(),
   /** For an undo: the withdrawn revisions, each with the time from which a node's receipt of it counts. */
   withdrawn: z.record(text, number).optional(),
@@ -54,9 +54,11 @@ const machinesSchema = z.object({
   awaited: number,
   configured: number,
   failed: number,
+  /** Those of `failed` that were failing before the change. */
+  repeated: number,
   unfinished: number,
   skipped: number,
-  failures: z.array(z.object({ identity: text, reason: text, message: text })),
+  failures: z.array(z.object({ identity: text, reason: text, message: text, profile: text.optional() })),
   /** True if the failures have ended the change. */
   isOverLimit: z.boolean().optional(),
 });
@@ -113,6 +115,8 @@ export type ChangeOptions = Change['options'];
 export type ChangeResult = NonNullable<Change['result']>;
 export type LeftOut = z.infer<typeof leftOutSchema>;
 export type Machines = z.infer<typeof machinesSchema>;
+/** For each waiting machine: the reason with which its content was failing before the change, or empty text. */
+export type EarlierFailures = ReadonlyMap<string, string>;
 export type StoredScope = Change['scope'];
 
 const excerptLength = 20;

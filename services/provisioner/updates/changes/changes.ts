@@ -3,6 +3,7 @@
 import { waitAtMost } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { shortChange } from '../../../../shared/model/change-id.js';
+import { contentFailureOf } from '../../model/content-failure.js';
 import { ControlError } from '../../model/control-error.js';
 import type { Proposal } from '../revisions/publisher.js';
 import { changeIdOf, type Publication } from '../revisions/revision-store.js';
@@ -148,20 +149,29 @@ export class Changes {
 
   /** Returns the revision to go back to, if the change's content has failed and is still served. */
   async advisedUndo(history: ChangeHistory, change: ListedChange): Promise<FoundUndo | undefined> {
-    const { finder, results } = this.#context;
+    const { finder } = this.#context;
     // Going back further from a revision that an admin went back to needs a decision of theirs.
     if (publicationOf(history, change)?.isUndo) return undefined;
-    const names = change.machines?.failures.map(({ identity }) => identity) ?? [];
-    const machines = names.length === 0 ? [] : await results.failedMachines();
-    const failed = [
-      ...(await finder.failedWith(change.revision)),
-      ...machines.filter(({ record }) => names.includes(record.identity)),
-    ];
-    // A template that fails delivers nothing, so no record has the failed content.
-    const isCurrent = names.length > 0 && history.publications[0]?.id === change.revision;
-    if (!isCurrent && !failed.some(({ servedBy }) => servedBy !== undefined)) return undefined;
+    const isServed = (await finder.failedWith(change.revision)).some(
+      ({ servedBy }) => servedBy !== undefined,
+    );
+    if (!isServed && (await this.failingMachines(change)).length === 0) return undefined;
     const found = await finder.find(history, change);
     return 'target' in found && !isSpent(history, change, found.target) ? found : undefined;
+  }
+
+  /** Returns the change's failed machines to which the site still gives the failed content. */
+  async failingMachines({ machines }: ListedChange): Promise<string[]> {
+    const { rolloutSite, planner } = this.#context;
+    const names = machines?.failures.map(({ identity }) => identity) ?? [];
+    const failing: string[] = [];
+    for (const record of names.length === 0 ? [] : await rolloutSite.records(names)) {
+      if (record.state === 'CONFIRMED' || record.retiredAt !== undefined) continue;
+      const { result } = await planner.firstConfiguration(record);
+      if (result === 'FAILED' || (result === 'UNCHANGED' && contentFailureOf(record)))
+        failing.push(record.identity);
+    }
+    return failing;
   }
 
   /** Takes over changes until `close`. Call it once this member has joined. Never rejects. */

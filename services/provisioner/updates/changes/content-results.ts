@@ -89,11 +89,6 @@ export class ContentResults implements EventSink {
     return this.#read('update');
   }
 
-  /** Returns the machines whose first configuration has failed. @throws the store's error */
-  failedMachines(): Promise<FailedNode[]> {
-    return this.#read('first');
-  }
-
   /**
    * Returns the nodes on which the rollouts' content has failed, unless it has succeeded there since. Unlike a record, a
    * rollout keeps a failure after other content has replaced it.

@@ -16,7 +16,7 @@ export interface ChangeContext extends Pick<RolloutContext, 'membership' | 'sign
   readonly publisher: Publisher;
   readonly rollouts: Pick<Rollouts, 'start' | 'stop'>;
   readonly rolloutSite: RolloutSite;
-  readonly results: Pick<ContentResults, 'failedUpdates' | 'failedMachines' | 'failedIn'>;
+  readonly results: Pick<ContentResults, 'failedUpdates' | 'failedIn'>;
   /** Plans with the revision in use. */
   readonly planner: Planner;
   readonly profiles: { readonly current: ProfileSet };

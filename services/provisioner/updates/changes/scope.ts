@@ -12,6 +12,7 @@ import { columnName, columnProblem, type DataTable } from '../../content/profile
 import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.js';
 import { isPlanned, parseFingerprint } from '../../model/fingerprint.js';
 import { isOpen, type NodeRecord } from '../../model/node-record.js';
+import { needsDiagnosis } from '../../monitoring/selection/own-nodes.js';
 import { rowMatcherOf } from '../../monitoring/selection/row-matcher.js';
 import { type NodeSelector, SelectionError } from '../../monitoring/selection/selector.js';
 import type { NodePlan } from '../plan/verdict.js';
@@ -80,14 +81,16 @@ export class Scope {
   }
 
   #place(node: ScopedNode, record: NodeRecord | undefined): Placement | undefined {
-    const { withdrawn, reviewed } = this.#options;
+    const { filter, withdrawn, reviewed } = this.#options;
     if (withdrawn !== undefined) {
       if (record === undefined) return undefined;
       if (!hasReceived(record, withdrawn) && !hasMissed(record, node, withdrawn)) return undefined;
     }
     if (reviewed?.at === undefined || withdrawn !== undefined) return 'IN_SCOPE';
     const hasArrived = node.stage === 'BOOTING' || (record?.confirmed?.at ?? 0) >= reviewed.at;
-    return hasArrived ? 'IN_SCOPE' : 'UNREVIEWED';
+    if (hasArrived) return 'IN_SCOPE';
+    // Such a filter also matches the nodes that the publication itself has outdated.
+    return needsDiagnosis(filter) ? undefined : 'UNREVIEWED';
   }
 
   /** Returns the nodes that match the filter. They have their records if the scope needs those. */

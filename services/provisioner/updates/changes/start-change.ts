@@ -7,13 +7,11 @@ import { needsDiagnosis } from '../../monitoring/selection/own-nodes.js';
 import { DamagedRevisionError } from '../revisions/archive.js';
 import type { Candidate } from '../revisions/candidate.js';
 import { revisionChanged } from '../revisions/publisher.js';
-import type { History } from '../revisions/revision-store.js';
-import { changeIdOf } from '../revisions/revision-store.js';
-import { type Change, type ChangeOptions, excerptOf } from './change.js';
+import { changeIdOf, type History } from '../revisions/revision-store.js';
+import { type Change, type ChangeOptions, type EarlierFailures, excerptOf } from './change.js';
 import { planPages } from './change-plan.js';
 import type { ChangeContext } from './context.js';
-import type { Reviewed } from './scope.js';
-import { Scope, type ScopeOptions } from './scope.js';
+import { type Reviewed, Scope, type ScopeOptions } from './scope.js';
 
 export interface ChangeRequest extends Pick<Change, 'id' | 'by' | 'commit' | 'title' | 'author' | 'undo'> {
   readonly candidate: Candidate;
@@ -29,10 +27,10 @@ interface Effects extends Pick<Change, 'frozen' | 'unfrozen'> {
   readonly reviewed: Reviewed | undefined;
   /** Each node with its reason. */
   readonly broken: readonly string[];
-  readonly admitted: readonly string[];
+  readonly admitted: EarlierFailures;
 }
 
-type Found = Record<'selected' | 'broken' | 'admitted' | 'frozen' | 'unfrozen', string[]>;
+type Found = Record<'selected' | 'broken' | 'frozen' | 'unfrozen', string[]>;
 
 const shownNames = 3;
 
@@ -105,17 +103,18 @@ async function planEffects(
   // A member of 0.6.0 that takes the change over knows only the filter or the names.
   const hasLists = filter.identities !== undefined || Boolean(skipped?.size);
   const needsNames = reviewed === undefined && (hasLists || needsDiagnosis(filter));
-  if (!publishes && !needsNames) return { reviewed, broken: [], admitted: [] };
+  if (!publishes && !needsNames) return { reviewed, broken: [], admitted: new Map() };
 
   const at = rolloutSite.clock.now();
   const planner = publisher.isInUse(candidate.id) ? plannerInUse : candidate.planner;
-  const found: Found = { selected: [], broken: [], admitted: [], frozen: [], unfrozen: [] };
+  const found: Found = { selected: [], broken: [], frozen: [], unfrozen: [] };
+  const admitted = new Map<string, string>();
   await nodes.beginSnapshot();
   for await (const page of planPages({ ...options, planner, scope }, signal)) {
     found.selected.push(...page.selected.map(({ identity }) => identity));
-    for (const { identity, brokenBy, stage, unfrozen } of page.nodes) {
+    for (const { identity, brokenBy, stage, unfrozen, earlierFailure = '' } of page.nodes) {
       // A run in progress can be the retry of a waiting machine, whose next run gets the revision.
-      if (publishes && (stage === 'ADMITTED' || stage === 'BOOTING')) found.admitted.push(identity);
+      if (publishes && (stage === 'ADMITTED' || stage === 'BOOTING')) admitted.set(identity, earlierFailure);
       if (unfrozen) found.unfrozen.push(identity);
       if (brokenBy === 'DEFERRED') found.frozen.push(identity);
       const isAllowed = brokenBy === undefined || (brokenBy === 'DEFERRED' && options.allowDeferred);
@@ -125,7 +124,7 @@ async function planEffects(
   return {
     reviewed: needsNames ? { names: new Set(found.selected), at } : reviewed,
     broken: found.broken,
-    admitted: found.admitted,
+    admitted,
     frozen: found.frozen.length > 0 ? excerptOf(found.frozen) : undefined,
     unfrozen: found.unfrozen.length > 0 ? excerptOf(found.unfrozen) : undefined,
   };

@@ -7,6 +7,7 @@ import { currentFallback } from '../../model/agent-upgrade.js';
 import { workingRevision } from '../../model/content-failure.js';
 import { type Fingerprint, withoutSecret } from '../../model/fingerprint.js';
 import type { NodeRecord } from '../../model/node-record.js';
+import type { Verdict } from '../plan/verdict.js';
 import { changeIdOf, type Publication } from '../revisions/revision-store.js';
 import { type ChangeHistory, findChange, type ListedChange } from './change-history.js';
 import { type FailedNode, profileWithFailure } from './content-results.js';
@@ -208,15 +209,21 @@ export class UndoFinder {
     if (candidate === undefined) return [];
     const worked: NodeRecord[] = [];
     for (const record of nodes) {
-      const { fingerprint, isInstalled, isFrozen } = await candidate.planner.evaluator.content(record);
+      const verdict = await candidate.planner.evaluator.content(record);
+      const { fingerprint, isFrozen } = verdict;
       const isKept = isFrozen && acceptsFreeze;
-      const isRunning = (isInstalled || isKept) && currentFallback(record) === undefined;
+      const isRunning = (hasContent(record, verdict) || isKept) && currentFallback(record) === undefined;
       const isWorkingRevision = workingRevision(record) === publication.id;
       if (isRunning || isWorkingRevision || isSameContent(fingerprint, working.get(record.identity)))
         worked.push(record);
     }
     return worked;
   }
+}
+
+/** Returns true if the node has the verdict's content. A revision that leaves a helper's node to the helper changes nothing. */
+export function hasContent({ profile }: NodeRecord, { isInstalled, fingerprint }: Verdict): boolean {
+  return isInstalled === true || (!profile && fingerprint?.source === 'helper');
 }
 
 /** Returns the message for a change that cannot be undone. */

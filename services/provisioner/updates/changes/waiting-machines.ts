@@ -2,16 +2,20 @@
 //
 // Such a machine gets the revision from the provisioning cycle, not from the rollout. It is awaited until it has confirmed
 // the revision, has reported that the content failed, or has no run to come. For example, a change adds the role of web-1,
-// whose hook then fails. The change has failed, although it has updated no node.
+// whose hook then fails. The change has failed, although it has updated no node. If web-1 was failing before the change, the
+// change has still failed, but the machine may be at fault. That failure therefore stops no rollout, and starts no undo.
 
 import { findCause, provesFailure } from '../../../../shared/model/causes.js';
 import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
+import { count } from '../../../../shared/text.js';
 import { lastFinishedRun, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from '../rollouts/context.js';
-import type { Change, Machines } from './change.js';
+import type { Rollout, Stop } from '../rollouts/rollout.js';
+import { isUntried } from '../rollouts/slots.js';
+import type { Change, EarlierFailures, Machines } from './change.js';
 
 /** EARLIER: the machine has received an earlier revision, and is therefore left to the rollout. */
-type Outcome = 'CONFIGURED' | 'EARLIER' | 'FAILED' | 'IN_PROGRESS' | 'EXPECTED' | 'SKIPPED';
+type Outcome = 'CONFIGURED' | 'EARLIER' | 'FAILED' | 'AWAITED' | 'SKIPPED';
 
 /** A machine without a host gets its run only with its next report. */
 const firstRunMs = 90_000;
@@ -20,16 +24,28 @@ const maxListedFailures = 10;
 
 export class WaitingMachines {
   readonly #site: Pick<RolloutSite, 'records' | 'clock'>;
+  readonly #earlierFailures: EarlierFailures;
   /** In the order in which they are checked next. */
   readonly #awaited: string[];
   #machines: Machines;
 
   /** Checks every machine again, except those whose failure is stored: a retry may have replaced it in the record. */
-  constructor(site: Pick<RolloutSite, 'records' | 'clock'>, names: ReadonlySet<string>, stored: Machines) {
+  constructor(site: Pick<RolloutSite, 'records' | 'clock'>, machines: EarlierFailures, stored: Machines) {
     const { failures } = stored;
     this.#site = site;
-    this.#awaited = [...names].filter((name) => !failures.some(({ identity }) => identity === name));
-    this.#machines = { ...stored, configured: 0, failed: failures.length, unfinished: 0, skipped: 0 };
+    this.#earlierFailures = machines;
+    this.#awaited = [...machines.keys()].filter(
+      (name) => !failures.some(({ identity }) => identity === name),
+    );
+    const repeated = failures.filter(({ identity }) => machines.get(identity)).length;
+    this.#machines = {
+      ...stored,
+      configured: 0,
+      failed: failures.length,
+      repeated,
+      unfinished: 0,
+      skipped: 0,
+    };
   }
 
   /**
@@ -48,27 +64,54 @@ export class WaitingMachines {
     this.#awaited.splice(0, names.length);
     for (const identity of names) {
       const record = records.get(identity);
-      const outcome = record === undefined ? 'SKIPPED' : outcomeOf(record, change, next.since, now);
+      const earlier = this.#earlierFailures.get(identity) ?? '';
+      const outcome = record === undefined ? 'SKIPPED' : outcomeOf(record, earlier, change, next.since, now);
       if (outcome === 'EARLIER') continue;
       if (outcome === 'CONFIGURED') next.configured += 1;
-      else if (outcome === 'FAILED' && record !== undefined) addFailure(next, record);
-      else if (outcome !== 'SKIPPED' && !isLate) this.#awaited.push(identity);
-      else if (outcome === 'IN_PROGRESS') next.unfinished += 1;
-      else next.skipped += 1;
+      else if (outcome === 'FAILED' && record !== undefined) addFailure(next, record, earlier);
+      else if (outcome === 'SKIPPED') next.skipped += 1;
+      else if (isLate) next.unfinished += 1;
+      else this.#awaited.push(identity);
     }
     this.#machines = { ...next, awaited: this.#awaited.length };
     return this.#machines;
   }
 }
 
-function addFailure(machines: Pick<Machines, 'failed' | 'failures'>, record: NodeRecord): void {
-  const { identity, reason, message } = record;
+/** Returns the reason to end the change, if its machines' failures have reached the limit of a rollout. */
+export function machineStop(
+  { undo, options }: Change,
+  machines: Machines,
+  rollout: Rollout | undefined,
+): Stop | undefined {
+  const failed = machines.failed - machines.repeated;
+  // An undo that stopped would leave the withdrawn content on the nodes.
+  if (failed === 0 || undo !== undefined) return undefined;
+  const message = failureText(machines);
+  const isFirstOfProfile = machines.failures.some(
+    ({ profile = '' }) => rollout === undefined || isUntried(rollout, profile),
+  );
+  if (machines.configured === 0 && isFirstOfProfile) return { reason: 'FIRST_NODE_FAILED', message };
+  return failed + (rollout?.failures ?? 0) >= options.maxFailures
+    ? { reason: 'MAX_FAILURES', message }
+    : undefined;
+}
+
+export function failureText({ failed, failures }: Machines): string {
+  const others = failed > 1 ? ` and ${count(failed - 1, 'other machine')}` : '';
+  return `the first configuration failed on ${failures[0]?.identity}${others}`;
+}
+
+function addFailure(machines: Machines, record: NodeRecord, earlier: string): void {
+  const { identity, reason, message, profile } = record;
   machines.failed += 1;
-  if (machines.failures.length < maxListedFailures) machines.failures.push({ identity, reason, message });
+  if (earlier !== '') machines.repeated += 1;
+  if (machines.failures.length < maxListedFailures)
+    machines.failures.push({ identity, reason, message, profile });
 }
 
 /** @param since when every member had the revision */
-function outcomeOf(record: NodeRecord, change: Change, since: number, now: number): Outcome {
+function outcomeOf(record: NodeRecord, earlier: string, change: Change, since: number, now: number): Outcome {
   const { state, released, retiredAt, reason, cause } = record;
   const hasRevision = withoutSecrets(record.revision ?? '') === change.revision;
   if (retiredAt !== undefined) return 'SKIPPED';
@@ -77,15 +120,16 @@ function outcomeOf(record: NodeRecord, change: Change, since: number, now: numbe
   const run = lastFinishedRun(record);
   const hasRun = run !== undefined && (run.endedAt ?? 0) >= change.startedAt;
   if (hasRun && provesFailure(reason, cause)) {
-    // A template that fails delivers nothing, so only the count shows whether it has failed before.
-    const isFromChange = reason === 'PROFILE_FAILED' ? record.failures <= 1 : hasRevision;
+    // A template that fails delivers nothing, so the record does not have its revision.
+    const isFromChange = reason === 'PROFILE_FAILED' ? earlier !== reason : hasRevision;
     if (isFromChange) return 'FAILED';
   }
-  if (state === 'WAITING' || state === 'RUNNING' || state === 'AWAITING_CONFIRMATION') return 'IN_PROGRESS';
-  if (hasRun && hasRevision && findCause(reason)?.isOverdue) return 'IN_PROGRESS';
+  if (state === 'WAITING' || state === 'RUNNING' || state === 'AWAITING_CONFIRMATION') return 'AWAITED';
+  if (hasRun && hasRevision && findCause(reason)?.isOverdue) return 'AWAITED';
   const hasGone = released?.cause === 'GONE' && released.at >= (run?.startedAt ?? 0);
-  if (hasGone) return 'SKIPPED';
+  const isUnreachable = hasRun && (reason === 'NODE_GONE' || findCause(reason, cause)?.mayHaveLeft);
+  if (hasGone || isUnreachable) return 'SKIPPED';
   // A run that started before every member had the revision may have used the previous one.
   const hasHadRevision = hasRun && (hasRevision || run.startedAt > since);
-  return !hasHadRevision && now < since + firstRunMs ? 'EXPECTED' : 'SKIPPED';
+  return !hasHadRevision && now < since + firstRunMs ? 'AWAITED' : 'SKIPPED';
 }

@@ -1,7 +1,7 @@
 // Predicts what the profiles would give a machine that has not confirmed a configuration.
 
 import { isDeepStrictEqual } from 'node:util';
-import { findCause } from '../../../../shared/model/causes.js';
+import { findCause, provesFailure } from '../../../../shared/model/causes.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Delivery } from '../../model/delivery.js';
 import { fingerprintOf } from '../../model/fingerprint.js';
@@ -69,7 +69,8 @@ export function stageOf(record: NodeRecord, verdict: Verdict, loadedAt: number, 
   if (retiredAt !== undefined) return 'RETIRED';
   const isRecent = isWithin(recentMs, updatedAt, now);
   const isNewFailure = verdict.reason === 'PROFILE_FAILED' && reason !== verdict.reason;
-  if (isNewFailure && state === 'DEFERRED' && isRecent) return 'ADMITTED';
+  const isWaiting = state === 'DEFERRED' || provesFailure(reason, cause);
+  if (isNewFailure && isWaiting && isRecent) return 'ADMITTED';
   if (verdict.result !== 'CHANGED' && verdict.result !== 'UNKNOWN') return 'UNCONFIRMED';
   const goesToHelper = verdict.reason === 'HELPER_NOT_CALLED';
   if (state === 'RUNNING' || state === 'AWAITING_CONFIRMATION')

@@ -2,6 +2,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { type Clock, raceAbort } from '../../../../shared/async/clock.js';
+import { provesFailure } from '../../../../shared/model/causes.js';
 import {
   maxReloadWaitMs,
   type ProfileSource,
@@ -269,7 +270,8 @@ export class Planner {
       const { profiles, candidate } = this.#options;
       const stage = stageOf(record, verdict, profiles?.status.loadedAt ?? 0, context.now);
       // The revision in use has already admitted every machine that it can.
-      return briefPlanOf(record, verdict, stage === 'ADMITTED' && !candidate ? 'UNCONFIRMED' : stage);
+      const plan = briefPlanOf(record, verdict, stage === 'ADMITTED' && !candidate ? 'UNCONFIRMED' : stage);
+      return provesFailure(record.reason, record.cause) ? { ...plan, earlierFailure: record.reason } : plan;
     }
     const needsAttention = Boolean(installation?.modifiedCount) || hasServiceFinding(record);
     if (this.#staysWithHelper(record, verdict))

@@ -82,6 +82,8 @@ export type NodePlan = Verdict & {
   readonly repeatsFailure: boolean;
   /** Other machines on which the content of the node's profile has failed. */
   readonly failedOn?: readonly string[] | undefined;
+  /** For a machine that is not confirmed: the reason with which its content has failed, if it has. */
+  readonly earlierFailure?: string | undefined;
   /** Only in the plan of a change. Undefined for the confirmed nodes that its review lists. */
   readonly stage?: Stage | undefined;
 };
@@ -128,14 +130,14 @@ export function supersededUpdate(
     lastFailedUpdate(record) ?? currentFallback(record) ?? sentUpdate(record);
   if (failure === undefined) return undefined;
   // The other views cannot see that a helper was reverted, so only an update ends that finding.
-  const isUnchangedByHelper = result === 'UNCHANGED' && profile === undefined;
-  if (isUnchangedByHelper) return undefined;
+  const planned = parseFingerprint(failure.fingerprint);
+  const wasFromProfile = planned !== undefined && planned.source !== 'helper';
+  if (result === 'UNCHANGED' && profile === undefined && !wasFromProfile) return undefined;
 
   if (repeatsUnconfirmed(stored, installed, digests)) return undefined;
   const sent = stored.find((each) => configurationIdOf(each) === failure.runId);
   if (sent && digests) return keepsChanges(installed, sent.digests, digests) ? undefined : failure.runId;
   // Without the digests of both sides, compare the fingerprints.
-  const planned = parseFingerprint(failure.fingerprint);
   if (planned === undefined || fingerprint === undefined) return undefined;
   return isPlanned(planned, fingerprint) ? undefined : failure.runId;
 }

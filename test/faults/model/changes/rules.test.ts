@@ -6,7 +6,7 @@ import { Operator } from '../renewal/operator.js';
 import { firstRevision } from './content.js';
 import { reloadMs } from './ledger.js';
 import { Scene } from './scene.js';
-import { apply, applyAndSettle, configsOf, listed } from './script.js';
+import { apply, applyAndSettle, configsOf, listed, only } from './script.js';
 
 const nodes = ['db1', 'web1', 'web2'];
 const badWeb = { web: 'web 1 is bad' };
@@ -36,8 +36,56 @@ describe('a change', () => {
   });
 });
 
+describe('the scope of a change', () => {
+  test('covers a named machine that arrives after the review, and counts a named node that becomes outdated', async () => {
+    const scene = await Scene.open({ nodes });
+    const names = ['db1', 'web1', 'web3'];
+    const afterReview = async () => {
+      await scene.addMachine('web3');
+      scene.setSecret('secret 1');
+      await scene.simulation.advance(30_000);
+    };
+    const filter = { selection: { identities: names }, names };
+    const id = await applyAndSettle(scene, { web: 'web 1' }, { filter, afterReview });
+    expect(configsOf(scene)).toEqual(['db 0', 'web 1', 'web 0', 'web 1']);
+    expect(await listed(scene, id)).toMatchObject({ result: 'INCOMPLETE', leftOut: { unreviewed: 1 } });
+  });
+
+  test('does not grow by the nodes that its publication makes match a finding', async () => {
+    const scene = await Scene.open({ nodes });
+    await applyAndSettle(scene, { web: 'web 1' }, only('web1'));
+    const filter = { selection: { findings: ['OUTDATED' as const] }, names: ['web2'] };
+    const id = await applyAndSettle(scene, { web: 'web 2', db: 'db 2' }, { filter });
+    expect(configsOf(scene)).toEqual(['db 0', 'web 1', 'web 2']);
+    expect(await listed(scene, id)).toMatchObject({ result: 'SUCCEEDED' });
+  });
+});
+
+describe('a machine that was already failing', () => {
+  test('stops neither a change of its profile nor its undo, and causes no automatic undo', async () => {
+    const scene = await Scene.open({ nodes });
+    await applyAndSettle(scene, { web: 'web 1 fails on web3' });
+    await scene.addMachine('web3');
+    await scene.simulation.advance(30_000);
+    const id = await applyAndSettle(scene, { web: 'web 2 fails on web3' }, { undoOnFailure, batchSize: 1 });
+    expect(configsOf(scene).slice(1, 3)).toEqual(['web 2 fails on web3', 'web 2 fails on web3']);
+    expect(await listed(scene, id)).toMatchObject({ result: 'FAILED', undoneBy: undefined });
+    await scene.admin.undoAsAdvised();
+    await scene.settle();
+    expect(configsOf(scene).slice(1, 3)).toEqual(['web 1 fails on web3', 'web 1 fails on web3']);
+  });
+});
+
 describe('a node that the helper serves', () => {
   const open = () => Scene.open({ nodes: ['legacy1', 'web1'], hasHelper: true });
+
+  test('goes back to the helper if its new profile fails', async () => {
+    const scene = await open();
+    const id = await applyAndSettle(scene, { legacy: 'legacy 1 is bad' }, { undoOnFailure });
+    expect(await listed(scene, id)).toMatchObject({ result: 'FAILED', undoneBy: scene.ledger.current?.id });
+    expect(scene.ledger.current?.revision).toEqual(firstRevision);
+    expect(configsOf(scene)).toEqual(['helper 0', 'web 0']);
+  });
 
   test.each([false, true])(
     'keeps its files in a change with force: %s, and gets a direct update',

@@ -2,7 +2,7 @@
 // each change names what it takes back or brings back.
 
 import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.js';
-import { failsOn, hasProfile, isSame, profileOf, type Revision } from './content.js';
+import { failsOn, hasProfile, isSame, isServedByHelper, profileOf, type Revision } from './content.js';
 import { reportedFailures } from './failure-rules.js';
 import { type Delivery, type Intent, type Ledger, nameOf, reloadMs } from './ledger.js';
 
@@ -12,6 +12,7 @@ const wouldFreeze = 'the replaced revision would defer a configured node';
 export function checkUndoTarget(ledger: Ledger, change: Intent, target: Revision): void {
   const failed = ledger.knownToFailWith(change.revisionId, change);
   const hasRun = (revision: Revision, identity: string) =>
+    staysWithHelper(ledger, revision, identity) ||
     ledger
       .deliveriesTo(identity)
       .some(({ content, hook }) => hook?.hasPassed && content.config === revision[profileOf(identity)]);
@@ -98,6 +99,11 @@ export function checkNamedEffects(ledger: Ledger, change: Intent, listed: Listed
   expectNames('withdrawn', listed.undo?.withdraws, withdrawn);
 }
 
+/** Returns true if the node has the helper's content, and the revision leaves it to the helper. */
+function staysWithHelper(ledger: Ledger, revision: Revision, identity: string): boolean {
+  return isServedByHelper(revision, identity) && !ledger.onDisk(identity).config?.startsWith('legacy');
+}
+
 /** Returns the nodes that `after` defers, and `before` does not. */
 export function newlyFrozen(before: Revision, after: Revision): string[] {
   return after.frozen.filter((identity) => !before.frozen.includes(identity));
@@ -175,6 +181,7 @@ function obstacleOf(
   const unproven = failed.find((identity) => {
     // A node that is frozen again keeps its files.
     if (replaced.revision.frozen.includes(identity)) return false;
+    if (staysWithHelper(ledger, replaced.revision, identity)) return false;
     const installed = ledger.onDisk(identity);
     const wanted = ledger.wanted(replaced.revision, identity);
     return isReloading ? installed.config !== wanted.config : !isSame(installed, wanted);

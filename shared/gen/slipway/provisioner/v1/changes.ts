@@ -192,6 +192,8 @@ export interface WaitingMachines {
   skipped: number;
   /** The first 10 failures. */
   failures: MachineFailure[];
+  /** The machines in `failures` to which the site still gives the failed content. Set by GetChange and ListChanges. */
+  stillFailing: string[];
 }
 
 /** A failed first configuration. */
@@ -1248,7 +1250,7 @@ export const NodeNames: MessageFns<NodeNames> = {
 };
 
 function createBaseWaitingMachines(): WaitingMachines {
-  return { awaited: 0, configured: 0, failed: 0, unfinished: 0, skipped: 0, failures: [] };
+  return { awaited: 0, configured: 0, failed: 0, unfinished: 0, skipped: 0, failures: [], stillFailing: [] };
 }
 
 export const WaitingMachines: MessageFns<WaitingMachines> = {
@@ -1270,6 +1272,9 @@ export const WaitingMachines: MessageFns<WaitingMachines> = {
     }
     for (const v of message.failures ?? []) {
       MachineFailure.encode(v!, writer.uint32(50).fork()).join();
+    }
+    for (const v of message.stillFailing ?? []) {
+      writer.uint32(58).string(v!);
     }
     return writer;
   },
@@ -1335,6 +1340,14 @@ export const WaitingMachines: MessageFns<WaitingMachines> = {
             message.failures.push(MachineFailure.decode(reader, reader.uint32()));
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.stillFailing.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1358,6 +1371,7 @@ export const WaitingMachines: MessageFns<WaitingMachines> = {
     message.unfinished = object.unfinished ?? 0;
     message.skipped = object.skipped ?? 0;
     message.failures = object.failures?.map((e) => MachineFailure.fromPartial(e)) || [];
+    message.stillFailing = object.stillFailing?.map((e) => e) || [];
     return message;
   },
 };
