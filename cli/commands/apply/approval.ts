@@ -41,7 +41,7 @@ export async function askAndApply(
   if (!proposal.publishes && selected.length + booting.length === 0) {
     terminal.err(leftOutText(leftOut));
     write(noUpdateText(leftOut));
-    return { document, error: await earlierFailure(review, context) };
+    return { document };
   }
   const question = questionOf(review, context);
   if (flags.dryRun) {
@@ -83,10 +83,11 @@ export async function askAboutSkipped(first: Review, outcome: Outcome, context: 
 }
 
 /** Keeps a repeated job from passing while its change still fails on a machine. The job of another commit only warns. */
-async function earlierFailure(
+export async function earlierFailure(
   { proposal }: Review,
   { flags, provisioner, terminal }: Context,
 ): Promise<CommandError | undefined> {
+  if (proposal.publishes) return undefined;
   const listed = (await listChanges(provisioner))?.changes ?? [];
   const change = listed.find(({ machines }) => machines?.stillFailing.length);
   const names = change?.machines?.stillFailing ?? [];

@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Transport } from '../../../client/transport.js';
 import {
   ApplyChangeResponse,
+  Change,
   GetChangeResponse,
   ListChangesResponse,
   PlanChangeResponse,
@@ -570,6 +571,24 @@ describe('the result', () => {
   ])('%j with the flags %j gives the exit code %d', async (fields, flags, code) => {
     expect((await setUp({ GetChange: changeWith(fields) }).apply(['--yes', ...flags])).code).toBe(code);
   });
+
+  it.each([
+    ['', 1],
+    ['another', 0],
+  ])(
+    'names a machine on which the change of the commit %j still fails, and exits with %d',
+    async (commit, code) => {
+      const change = { id: 'c0ffee00', revision: 'same', commit, machines: { stillFailing: ['new-1'] } };
+      const { apply } = setUp({
+        ProposeRevision: () => ProposeRevisionResponse.create({ id: 'same', currentId: 'same' }),
+        ListChanges: () => ({ changes: [Change.create(change)] }),
+      });
+      expect(await apply(['--yes'])).toMatchObject({
+        code,
+        err: expect.stringContaining('still fails on new-1'),
+      });
+    },
+  );
 
   it('advises to apply again if the review did not show a node', async () => {
     const { apply } = setUp({ GetChange: changeWith({ leftOut: { unreviewed: 2 } }) });

@@ -16,7 +16,7 @@ import { describeCommit } from '../../site/git/commit.js';
 import { Git } from '../../site/git/run.js';
 import { defaultProfilesFile } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
-import { askAboutSkipped, askAndApply } from './approval.js';
+import { askAboutSkipped, askAndApply, earlierFailure } from './approval.js';
 import { isDirty } from './commit-order.js';
 import { OlderRunner, olderProvisioner } from './compat/older-runner.js';
 import { type Candidate, type Proposal, proposeCandidate, proposeUndo, readStored } from './proposal.js';
@@ -120,7 +120,8 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
   } finally {
     if (flags.json) terminal.out(jsonDocument({ ...outcome.document, ...summaryOf(review), leftOutFailing }));
   }
-  if (outcome.error !== undefined) throw outcome.error;
+  const error = outcome.error ?? (await earlierFailure(review, context));
+  if (error !== undefined) throw error;
   checkLeftOutNodes(leftOutFailing, flags, terminal);
   if (matchesNone) throw new SilentExitError(exitCodes.notFound);
 }

@@ -40,6 +40,7 @@ function siteWith(
     GetStatus: GetStatusResponse.create({ version: '0.6.0', ready: true }),
     ProposeRevision: ProposeRevisionResponse.create(proposal),
     ListRevisions: ListRevisionsResponse.create({ revisions }),
+    ListChanges: { changes: [] },
     GetRevisionFiles: {
       files: { profilesFile: 'p', files: [{ path: 'p', content: Buffer.from(profiles) }] },
     },

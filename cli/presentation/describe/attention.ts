@@ -79,7 +79,7 @@ export function changeEffects({ machines, frozen, unfrozen, leftOut }: Change): 
   return [
     failed > 0 ? `Failed on ${waiting(failed)}: ${examples(failedNames, failed)}.` : '',
     configured > 0 ? `Configured ${waiting(configured)}.` : '',
-    awaited > 0 ? `It is configuring ${waiting(awaited)}.` : '',
+    awaited > 0 ? `Waits for the first configuration of ${counted(awaited, 'machine')}.` : '',
     unfinished > 0 ? `${waiting(unfinished)} had no result when the wait ended.` : '',
     frozen?.count ? `Froze ${named(frozen)}.` : '',
     unfrozen?.count ? `Ended the freeze of ${named(unfrozen)}.` : '',

@@ -234,7 +234,7 @@ test('names a running change and the change in use by their titles', () => {
   const extras = { health: well, changes: { changes: [change] }, rollouts: { rollouts: [rollout] } };
   const text = statusLines(status, plainView, extras).join('\n');
   expect(text).toContain(`c0ffee00 "${hostileTitle.shown}" running: 0 updated, 2 untouched`);
-  expect(text).toContain('It is configuring 2 waiting machines.');
+  expect(text).toContain('Waits for the first configuration of 2 machines.');
   expect(text).toContain(`change c0ffee00 "${hostileTitle.shown}" by ci`);
   expect(text).not.toMatch(/r1|abcdef01/);
   expect(statusLines(status, plainView, extras, true).join('\n')).toContain('revision abcdef01');

@@ -135,5 +135,9 @@ export function changeService(changes: Changes | undefined, log: Logger): Served
 async function withUndo(site: Changes, history: ChangeHistory, change: ListedChange) {
   const mayNeedUndo = change.result === 'FAILED' && change.undoneBy === undefined;
   if (!mayNeedUndo) return toWireChange(change);
-  return toWireChange(change, await site.advisedUndo(history, change), await site.failingMachines(change));
+  return toWireChange(
+    change,
+    await site.advisedUndo(history, change),
+    await site.failingMachines(history, change),
+  );
 }

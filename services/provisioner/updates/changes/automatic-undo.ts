@@ -24,7 +24,7 @@ export function whyNotFailed(
   if (isStopped || stop?.reason === 'OPERATOR' || rollout?.resumedBy)
     return 'an operator has stopped or resumed its rollout';
   if (machines?.isOverLimit) return undefined;
-  if (stop === undefined && machines?.repeated)
+  if (stop === undefined && machines?.repeated && machines.repeated === machines.failed)
     return 'a machine that has failed was already failing before the change';
   if (stop === undefined) return 'its failures did not reach the limit of --max-failures';
   if (['PAUSED', 'NOT_READY'].includes(stop.reason))

@@ -55,9 +55,10 @@ const machinesSchema = z.object({
   configured: number,
   failed: number,
   /** Those of `failed` that were failing before the change. */
-  repeated: number,
+  repeated: number.default(0),
   unfinished: number,
   skipped: number,
+  /** The repeated ones come last. */
   failures: z.array(z.object({ identity: text, reason: text, message: text, profile: text.optional() })),
   /** True if the failures have ended the change. */
   isOverLimit: z.boolean().optional(),

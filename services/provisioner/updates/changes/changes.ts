@@ -2,6 +2,7 @@
 
 import { waitAtMost } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
+import { provesFailure } from '../../../../shared/model/causes.js';
 import { shortChange } from '../../../../shared/model/change-id.js';
 import { contentFailureOf } from '../../model/content-failure.js';
 import { ControlError } from '../../model/control-error.js';
@@ -20,6 +21,7 @@ import {
   readChanges,
 } from './change-history.js';
 import { type ChangePage, planPage } from './change-plan.js';
+import { profileWithFailure } from './content-results.js';
 import type { ChangeContext } from './context.js';
 import { publicationOf, type Withdrawal, withdrawalTo } from './publications.js';
 import { Scope, type ScopeOptions } from './scope.js';
@@ -155,21 +157,25 @@ export class Changes {
     const isServed = (await finder.failedWith(change.revision)).some(
       ({ servedBy }) => servedBy !== undefined,
     );
-    if (!isServed && (await this.failingMachines(change)).length === 0) return undefined;
+    if (!isServed && (await this.failingMachines(history, change)).length === 0) return undefined;
     const found = await finder.find(history, change);
     return 'target' in found && !isSpent(history, change, found.target) ? found : undefined;
   }
 
   /** Returns the change's failed machines to which the site still gives the failed content. */
-  async failingMachines({ machines }: ListedChange): Promise<string[]> {
+  async failingMachines(
+    { publications }: ChangeHistory,
+    { machines, revision }: ListedChange,
+  ): Promise<string[]> {
     const { rolloutSite, planner } = this.#context;
     const names = machines?.failures.map(({ identity }) => identity) ?? [];
     const failing: string[] = [];
     for (const record of names.length === 0 ? [] : await rolloutSite.records(names)) {
       if (record.state === 'CONFIRMED' || record.retiredAt !== undefined) continue;
-      const { result } = await planner.firstConfiguration(record);
-      if (result === 'FAILED' || (result === 'UNCHANGED' && contentFailureOf(record)))
-        failing.push(record.identity);
+      if (!contentFailureOf(record) && !provesFailure(record.reason, record.cause)) continue;
+      const isServed =
+        publications[0]?.id === revision || (await profileWithFailure(planner, record)) !== undefined;
+      if (isServed) failing.push(record.identity);
     }
     return failing;
   }

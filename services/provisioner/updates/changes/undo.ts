@@ -90,6 +90,9 @@ export class UndoFinder {
     const change = findChange(history, changeIdOf(publication));
     if (change.undoneBy !== undefined) return true;
     if (change.result !== 'FAILED') return false;
+    const { machines, failedNodes } = change;
+    // A machine that was already failing shows nothing about the revision.
+    if (machines?.failed && machines.failed === machines.repeated && failedNodes.length === 0) return false;
     // Once a rollout has been deleted, only its result is known.
     return change.failedNodes.length === 0 || (await this.failedNodes(history, change)).length > 0;
   }

@@ -93,6 +93,20 @@ test.each([
   ['one after another machine was configured', {}, { configured: 1 }, {}, undefined],
   ['one that reaches the limit with the rollout', {}, {}, { ...proven, failures: 4 }, 'MAX_FAILURES'],
   ['one that was already failing', {}, { repeated: 1 }, { failures: 4 }, undefined],
+  [
+    'one beside an old failure of an untried profile',
+    {},
+    { failed: 2, repeated: 1, failures: [{ profile: 'web' }, { profile: 'db' }] },
+    proven,
+    undefined,
+  ],
+  [
+    'one without a profile, after a node was updated',
+    {},
+    { failures: [{}] },
+    { counts: { SUCCEEDED: 1 } },
+    undefined,
+  ],
   ['one in an undo', { undo: {} }, {}, {}, undefined],
 ])('decides whether a failed machine stops its change: %s', (_what, change, machines, rollout, reason) => {
   const stop = machineStop(

@@ -11,7 +11,7 @@ import { count } from '../../../../shared/text.js';
 import { lastFinishedRun, type NodeRecord } from '../../model/node-record.js';
 import type { RolloutSite } from '../rollouts/context.js';
 import type { Rollout, Stop } from '../rollouts/rollout.js';
-import { isUntried } from '../rollouts/slots.js';
+import { isUntried, needsFirstNode } from '../rollouts/slots.js';
 import type { Change, EarlierFailures, Machines } from './change.js';
 
 /** EARLIER: the machine has received an earlier revision, and is therefore left to the rollout. */
@@ -58,7 +58,7 @@ export class WaitingMachines {
     const names = this.#awaited.slice(0, recordsPerPoll);
     const found = names.length === 0 ? [] : await this.#site.records(names);
     const records = new Map<string, NodeRecord>(found.map((record) => [record.identity, record]));
-    const next = { ...this.#machines, failures: [...this.#machines.failures] };
+    const next = { ...this.#machines };
     const now = this.#site.clock.now();
     const isLate = !isRolling && now >= next.since + change.options.waitMs;
     this.#awaited.splice(0, names.length);
@@ -88,9 +88,12 @@ export function machineStop(
   // An undo that stopped would leave the withdrawn content on the nodes.
   if (failed === 0 || undo !== undefined) return undefined;
   const message = failureText(machines);
-  const isFirstOfProfile = machines.failures.some(
-    ({ profile = '' }) => rollout === undefined || isUntried(rollout, profile),
-  );
+  // New failures are listed first. A machine whose template has failed has no profile in its record.
+  const isFirstOfProfile =
+    rollout === undefined ||
+    machines.failures
+      .slice(0, failed)
+      .some(({ profile }) => (profile ? isUntried(rollout, profile) : needsFirstNode(rollout)));
   if (machines.configured === 0 && isFirstOfProfile) return { reason: 'FIRST_NODE_FAILED', message };
   return failed + (rollout?.failures ?? 0) >= options.maxFailures
     ? { reason: 'MAX_FAILURES', message }
@@ -104,10 +107,12 @@ export function failureText({ failed, failures }: Machines): string {
 
 function addFailure(machines: Machines, record: NodeRecord, earlier: string): void {
   const { identity, reason, message, profile } = record;
+  const position = earlier === '' ? machines.failed - machines.repeated : machines.failed;
+  machines.failures = machines.failures
+    .toSpliced(position, 0, { identity, reason, message, profile })
+    .slice(0, maxListedFailures);
   machines.failed += 1;
   if (earlier !== '') machines.repeated += 1;
-  if (machines.failures.length < maxListedFailures)
-    machines.failures.push({ identity, reason, message, profile });
 }
 
 /** @param since when every member had the revision */
