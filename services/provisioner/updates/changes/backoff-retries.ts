@@ -34,7 +34,8 @@ export class BackoffRetries {
       .firstConfiguration(record)
       .catch(() => undefined);
     if (verdict === undefined || verdict.result === 'UNCHANGED') return false;
-    if (isDeferred && verdict.reason === 'HELPER_NOT_CALLED') return false;
+    // The helper's deferral stands unless a profile is known to match.
+    if (isDeferred && verdict.result === 'UNKNOWN') return false;
     this.#retried.set(identity, revision);
     return true;
   }
