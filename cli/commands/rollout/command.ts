@@ -151,7 +151,9 @@ async function report(
     const named = { ...options, adviceId };
     const progress = await showProgress(call, item.rollout, named, terminal);
     const change = item.change && (await until(item.change, ({ active }) => !active));
-    const decision = { isUndone: Boolean(change?.undoneBy), undoDeclined: change?.undoDeclined ?? '' };
+    // JSON has the rollout's own properties, whatever has become of its change.
+    const isUndone = Boolean(change?.undoneBy) && !options.json;
+    const decision = { isUndone, undoDeclined: change?.undoDeclined ?? '' };
     item = { rollout: progress.rollout, change };
     document = await showSummary(call, progress, named, decision);
   }
