@@ -195,7 +195,9 @@ describeWithCompose('a site in two containers', 'every', (command) => {
     const stranger = join(root, 'stranger');
     mkdirSync(stranger);
     boot(stranger, userData, clock, name);
-    await expect.poll(() => run('slipway apply --yes').catch(() => ''), patiently).toContain('revision');
+    await expect
+      .poll(() => run('slipway apply --yes').catch(() => ''), patiently)
+      .toMatch(/Change \w+ started|already current/);
     const refusals = () => run('slipway identity pending --json').catch(() => '');
     await expect.poll(refusals, patiently).toContain('ENROLMENT_CLOSED');
     const problems = async () => JSON.parse(await run('slipway status --json || true')).siteProblems.problems;
