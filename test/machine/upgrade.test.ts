@@ -122,7 +122,7 @@ test('a managed node upgrades its agent from its profile, and keeps its files', 
   await site.writeFile(profilesFile, stringify(profiles, { lineWidth: 0 }));
 
   const output = await site.run(apply);
-  expect(output).toContain('1 would change');
+  expect(output).toContain('1 node would change');
   expect(output).toContain('1 updated');
   expect((await recordOf('web-1')).version).toBe(version);
   expect(await deliveredFiles()).toBe(files);
