@@ -590,6 +590,18 @@ describe('the result', () => {
     },
   );
 
+  it('fails if the change ends without the results of the machines that it awaited', async () => {
+    const waiting = { rollout: '', active: true, machines: { awaited: 1 } };
+    const { apply } = setUp({
+      PlanChange: () => page({ admitted: [{ identity: 'new-1' }] }),
+      GetChange: (_, nth) => changeWith(nth < 3 ? waiting : { rollout: '' })(),
+    });
+    expect(await apply(['--yes'])).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('no result for 1 waiting machine'),
+    });
+  });
+
   it('advises to apply again if the review did not show a node', async () => {
     const { apply } = setUp({ GetChange: changeWith({ leftOut: { unreviewed: 2 } }) });
     expect((await apply(['--yes'])).err).toMatch(/2 nodes became outdated after its review; apply again\n$/);

@@ -80,7 +80,8 @@ export async function followChange(
     published: change.published,
     machines: change.machines,
   };
-  const error = outcome.error ?? resultError(change, interrupt, flags);
+  const error =
+    outcome.error ?? resultError(change, interrupt, flags) ?? lostMachinesError(started, change, review);
   if (isDetached || change.undoneBy === '') return { document, error };
 
   say([`Change ${shortChange(change.undoneBy)} undoes change ${shortChange(change.id)}.`], context);
@@ -220,6 +221,15 @@ function resultError(
   const isCutShort = interrupt.aborted && result === ChangeResult.INCOMPLETE;
   if (isCutShort || (machines?.unfinished && !allowAbsent)) return new SilentExitError(exitCodes.failed);
   return undefined;
+}
+
+/** A member of 0.6.0 that takes a change over erases its waiting machines, and ends it without their results. */
+function lostMachinesError(started: Change, ended: Change, { admitted }: Review): CommandError | undefined {
+  if (admitted.length === 0 || started.machines === undefined || ended.machines !== undefined)
+    return undefined;
+  return new CommandError(
+    `the change has no result for ${count(admitted.length, 'waiting machine')}; check them with "slipway status"`,
+  );
 }
 
 /** Returns the JSON document of the undo. Ctrl-C leaves it running, so that no node keeps the failed content. */
