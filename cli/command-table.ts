@@ -105,7 +105,7 @@ export const commandTable: readonly CommandGroup[] = [
     heading: 'Control commands:',
     commands: [
       entry(
-        'update [ID]',
+        'update [ID...]',
         'Send configured nodes their current configuration',
         async () => (await import('./commands/control/hosts.js')).defineUpdate,
       ),

@@ -105,6 +105,7 @@ const optionNames = {
     'fingerprints',
     'followFacts',
     'allowRemoval',
+    'named',
   ],
   plan: ['allowRemoval', 'force'],
   apply: applyOptions,

@@ -13,7 +13,7 @@ import type { Terminal } from '../terminal.js';
 import { countLeftOut, leftOutText } from './left-out.js';
 import { asOutdated, type MatchedNode } from './matched-node.js';
 import { warnAboutServices } from './service-findings.js';
-import { warnAboutFailuresElsewhere, warnAboutNodes } from './update-warnings.js';
+import { warnAboutFailuresElsewhere, warnAboutNodes, warnAboutRestore } from './update-warnings.js';
 
 export interface UpdateSelection {
   readonly selected: readonly MatchedNode[];
@@ -30,6 +30,8 @@ export interface UpdateOptions {
   readonly matching: readonly MatchedNode[];
   /** True if the command names one node, which is never left out. */
   readonly isOneUpdate: boolean;
+  /** True if the command names each node. */
+  readonly isNamed?: boolean;
   /** False if the filter matches the whole fleet. */
   readonly isPartial: boolean;
   /** `secret` limits the selection to the nodes that use it. */
@@ -76,6 +78,7 @@ export async function selectUpdates(
   terminal.err(leftOutText(leftOut));
   warnAboutNodes(selected, matching, plans, terminal);
   const scopePlans = matching.flatMap(({ identity }) => plans.get(identity) ?? []);
+  warnAboutRestore(scopePlans, options.isNamed === true, terminal);
   warnAboutServices(
     selected.flatMap(({ identity }) => plans.get(identity) ?? []),
     force,

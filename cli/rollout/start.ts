@@ -78,7 +78,8 @@ export interface RolloutFlags extends ConnectionOptions, FilterOptions, EndFlags
 
 export interface Invocation {
   readonly name: OperationName;
-  readonly identity: string | undefined;
+  /** The nodes that the command line names. */
+  readonly identities: readonly string[];
   readonly flags: RolloutFlags;
   /** The whole command line, to print the command that continues the rollout. */
   readonly args: readonly string[];
@@ -89,6 +90,8 @@ type Selection = Omit<UpdateSelection, 'leftOut'> & Partial<UpdateSelection>;
 const defaults = { batch: 10, maxFailures: 1, wait: '10m' } as const;
 /** The rows that precede the question. A dry run lists all. */
 const previewRows = 20;
+/** The limit of a filter's list. */
+const maxNamedNodes = 1_000;
 
 export function addRolloutOptions(command: Command): Command {
   return addFilterOptions(command)
@@ -149,13 +152,15 @@ export function hasRolloutFlags(flags: RolloutFlags): boolean {
 
 /** @throws CommandError, or SilentExitError if a node failed or the rollout stopped early */
 export async function runRollout(invocation: Invocation, terminal: Terminal): Promise<void> {
-  const { name, identity, flags } = invocation;
-  if (identity === undefined && !isNarrowed(flags) && flags.all === undefined) {
+  const { name, identities, flags } = invocation;
+  if (identities.length === 0 && !isNarrowed(flags) && flags.all === undefined) {
     throw new UsageError(
       `${name} needs a node: pass its ID, a filter such as --match or --profile, or --all`,
     );
   }
-  if (identity !== undefined && flags.all) throw new UsageError('pass either an ID or --all, not both');
+  if (identities.length > 0 && flags.all) throw new UsageError('pass either an ID or --all, not both');
+  if (identities.length > maxNamedNodes)
+    throw new UsageError(`${name} takes at most ${maxNamedNodes} IDs; divide them among several commands`);
   if (flags.address !== undefined)
     throw new UsageError('--address applies only to one ID without filters or rolling options');
   await withRollouts({ ...flags, recordsWaitMs: waitMsOf(flags) }, terminal, (provisioner) =>
@@ -208,22 +213,19 @@ async function selectAndRoll(
   provisioner: Provisioner,
   terminal: Terminal,
 ): Promise<void> {
-  const { name, identity, flags } = invocation;
-  const filter = filterOf(flags, identity === undefined ? [] : [identity]);
+  const { name, identities, flags } = invocation;
+  const filter = filterOf(flags, identities);
   const matching = await findNodes(provisioner, filter, flags, terminal);
-  if (matching.length === 0) {
-    const advice =
-      identity === undefined
-        ? ''
-        : (await suggestName(planApiOf(provisioner), identity)) ||
-          '; an ID is the full name that "slipway fleet" shows';
-    throw new CommandError(`no nodes match${advice}`, { exitCode: exitCodes.notFound });
-  }
+  await checkFound(invocation, matching, provisioner);
   const isOneUpdate = isUpdateById(invocation);
-  const isPartial = identity !== undefined || isNarrowed(flags);
+  const isPartial = identities.length > 0 || isNarrowed(flags);
   const selection =
     name === 'update'
-      ? await selectUpdates(provisioner, { filter, matching, isOneUpdate, isPartial, flags }, terminal)
+      ? await selectUpdates(
+          provisioner,
+          { filter, matching, isOneUpdate, isPartial, isNamed: identities.length > 0, flags },
+          terminal,
+        )
       : { selected: matching, revision: '', fingerprints: [], plans: [] };
   if (name === 'update' && selection.selected.length > 0)
     await warnAboutFilteredChanges(provisioner, terminal);
@@ -232,8 +234,27 @@ async function selectAndRoll(
   checkLeftOutNodes(failingLeftOut(selection.plans, updated), flags, terminal);
 }
 
-function isUpdateById({ name, identity, flags }: Omit<Invocation, 'args'>): boolean {
-  return name === 'update' && identity !== undefined && !isNarrowed(flags);
+/** A mistyped name among several must not look like a success. @throws CommandError */
+async function checkFound(
+  { identities, flags }: Invocation,
+  matching: readonly MatchedNode[],
+  provisioner: Provisioner,
+): Promise<void> {
+  const found = new Set(matching.map(({ identity }) => identity));
+  const missing = identities.find((each) => !found.has(each.toLowerCase()));
+  const mayLeaveOut = hasFilter(flags) || flags.from !== undefined;
+  if (matching.length > 0 && (missing === undefined || mayLeaveOut)) return;
+  const problem = matching.length === 0 ? 'no nodes match' : `no node matches ${printable(missing ?? '')}`;
+  const advice =
+    missing === undefined
+      ? ''
+      : (await suggestName(planApiOf(provisioner), missing)) ||
+        '; an ID is the full name that "slipway fleet" shows';
+  throw new CommandError(problem + advice, { exitCode: exitCodes.notFound });
+}
+
+function isUpdateById({ name, identities, flags }: Omit<Invocation, 'args'>): boolean {
+  return name === 'update' && identities.length === 1 && !isNarrowed(flags);
 }
 
 /** --secret is not among the filters, because only a plan shows which secrets a node uses. */
@@ -312,6 +333,7 @@ export async function startSelected(
     allowRemoval,
     // An update by ID or with --force uses the node's current facts, even if the plan had older ones.
     followFacts: isUpdateById(invocation) || force,
+    named: invocation.identities.length > 0,
   };
   const started = await startRollout(
     {

@@ -29,6 +29,27 @@ export function warnAboutFailuresElsewhere(identities: readonly string[], termin
   warnAbout('the same profile has failed, or has no result yet, on', identities, terminal);
 }
 
+/**
+ * Warns about the nodes that differ, or may differ, from a restored store.
+ *
+ * @param isNamed true if the command names each node
+ */
+export function warnAboutRestore(plans: readonly NodePlan[], isNamed: boolean, terminal: Terminal): void {
+  const namesWith = (test: (plan: NodePlan) => unknown) => plans.filter(test).map(({ identity }) => identity);
+  warnAbout(
+    isNamed
+      ? 'the update replaces content that is newer than the store on'
+      : 'these nodes have content that is newer than the store, so they keep it, and the command fails:',
+    namesWith(({ contentUnknown, selected }) => contentUnknown && selected),
+    terminal,
+  );
+  warnAbout(
+    'these nodes have not checked in since a restore or a failover, so their plans may be out of date:',
+    namesWith(({ notSeenSinceRestore }) => notSeenSinceRestore),
+    terminal,
+  );
+}
+
 /** Warns if filters have kept a published change from some nodes, because any update delivers it. */
 export async function warnAboutFilteredChanges(
   { call }: Pick<Connection<unknown>, 'call'>,

@@ -52,6 +52,12 @@ export const approve: Advice = step(
   'Run "slipway agent status" on the machine, and if it shows the same node key, run "slipway identity approve NAME FINGERPRINT"',
 );
 
+const replaceUnknownContent: Advice = [
+  only('PUBLISHING', 'Repeat any later "slipway secret set", and apply your latest profiles'),
+  only('NOT_PUBLISHING', 'Repeat any later edits of the profiles, the secrets and the helper'),
+  step('UPDATE', 'Then run "slipway update NAME"'),
+];
+
 /** Why the helper did not return a usable reply. */
 export const helperFailures = {
   HELPER_TIMEOUT: {
@@ -596,6 +602,21 @@ export const causes = {
     remedy: step('EDIT', 'Check that SOURCE still gives the node its certificates'),
     rollout: 'EXEMPT',
   },
+  CONTENT_UNKNOWN: {
+    meaning: 'it has content that is newer than the store, and the command did not name it',
+    remedy: replaceUnknownContent,
+    rollout: 'EXEMPT',
+    isWithdrawn: true,
+  },
+  NOT_SEEN_SINCE_RESTORE: {
+    meaning: 'it has not checked in since a restore or a failover, so it may have newer content',
+    remedy: [
+      "Start the node's agent, and repeat the command",
+      'Once you have run "slipway identity open", an update treats the node as absent',
+    ],
+    rollout: 'EXEMPT',
+    isWithdrawn: true,
+  },
   SITE_UNAVAILABLE: {
     meaning: 'the site could not send it',
     remedy: 'Check "slipway status" for a fault of the signer or the store',
@@ -623,10 +644,7 @@ export const causes = {
   },
   NO_DELIVERY: {
     meaning: "the provisioner has not stored the node's last configuration",
-    remedy: step(
-      'UPDATE',
-      'If the site was restored, first check that it has your latest profiles. Then run "slipway update NAME"; later plans cover the node',
-    ),
+    remedy: step('UPDATE', 'Run "slipway update NAME"; later plans cover the node'),
   },
   NODE_REVERTED: {
     meaning: "the node has an earlier configuration than the helper's last delivery",

@@ -100,12 +100,14 @@ export async function earlierFailure(
 }
 
 function questionOf(
-  { proposal, selected, booting, status }: Review,
+  { proposal, selected, awaited, booting, status }: Review,
   { flags, provisioner }: Context,
 ): Question {
-  const nodes = selected.length + booting.length;
+  const nodes = selected.length - awaited.length + booting.length;
   const update = `update ${count(nodes, 'node')}`;
   const site = labelSite(status.site, provisioner);
+  if (!proposal.publishes && nodes === 0)
+    return { action: `wait for ${count(awaited.length, 'node')}`, site };
   if (!proposal.publishes) return { action: update, site, details: paceOf(flags, nodes) };
   const publish =
     proposal.undo === undefined ? 'apply the change' : `undo change ${shortChange(proposal.undo.change.id)}`;

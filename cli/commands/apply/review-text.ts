@@ -1,6 +1,7 @@
 // Formats what an admin reads before a change is applied.
 
 import { isDeepStrictEqual } from 'node:util';
+import { formatDuration } from '../../../shared/config/durations.js';
 import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { shortChange } from '../../../shared/model/change-id.js';
@@ -16,6 +17,7 @@ import { groupLines, totalsLine } from '../../presentation/plan/lines.js';
 import { colourise, type Style } from '../../presentation/text/style.js';
 import type { View } from '../../presentation/text/view.js';
 import { indented, wrap } from '../../presentation/text/wrap.js';
+import { waitMsOf } from '../../rollout/start.js';
 import { isDirty } from './commit-order.js';
 import type { Review } from './review.js';
 import { type Flags, titleOf } from './runner.js';
@@ -253,8 +255,18 @@ function consequences(review: Review, flags: Flags): string[] {
     ...(plan.updatesEnabled
       ? scopeNotes(review)
       : ['Updates need node_keys, which is off. Use "slipway reprovision" afterwards.']),
+    ...restoreNotes(review, flags),
     ...(review.options.undoOnFailure ? [undoNote(review)] : []),
     ...(proposal.undo && proposal.publishes ? [revertAdvice] : []),
+  ];
+}
+
+function restoreNotes(review: Review, flags: Flags): string[] {
+  const { nodeKeys } = review.status;
+  const notSeen = selectedPlans(review).filter(({ notSeenSinceRestore }) => notSeenSinceRestore);
+  if (notSeen.length === 0 || !nodeKeys?.enrolmentClosed) return [];
+  return [
+    `The store was restored, so the change waits up to ${formatDuration(waitMsOf(flags))} for ${count(notSeen.length, 'node')} to check in, and fails on any that does not. After "slipway identity open", such nodes count as absent.`,
   ];
 }
 

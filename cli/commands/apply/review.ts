@@ -4,7 +4,7 @@ import { Contexts } from '../../../client/contexts.js';
 import { addressVariable } from '../../../client/settings.js';
 import { columnName, columnProblem } from '../../../services/provisioner/offline/profiles.js';
 import type { ChangeOptions } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import type { NodePlan } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { quote } from '../../../shared/text.js';
@@ -15,7 +15,12 @@ import { failedElsewhere, planApiOf } from '../../connection/plan.js';
 import { filterOf, hasFilter } from '../../options/node-filter.js';
 import { withNodeProgress } from '../../presentation/text/progress.js';
 import { warnAboutServices } from '../../rollout/service-findings.js';
-import { warnAbout, warnAboutFailuresElsewhere, warnAboutNodes } from '../../rollout/update-warnings.js';
+import {
+  warnAbout,
+  warnAboutFailuresElsewhere,
+  warnAboutNodes,
+  warnAboutRestore,
+} from '../../rollout/update-warnings.js';
 import { warnOnce } from '../../terminal.js';
 import { type CommitOrder, commitWarning, findCommitOrder } from './commit-order.js';
 import { type Comparison, compareWithNodes } from './comparison.js';
@@ -34,6 +39,8 @@ export interface Review extends ChangePlan, Comparison {
   readonly hasFilter: boolean;
   /** The configured nodes that the rollout would update. */
   readonly selected: readonly string[];
+  /** Those of `selected` that are unchanged, as far as a restored store knows. The change only waits for their check-ins. */
+  readonly awaited: readonly string[];
   /** The nodes that cannot be planned, because a secret is missing. */
   readonly withoutSecret: readonly string[];
 }
@@ -56,6 +63,11 @@ export async function prepareReview(
   const comparison = await compareWithNodes(proposal, planned, context);
   const { nodes, updatesEnabled } = planned.plan;
   const outOfScope = new Set(planned.outOfScope);
+  const selected = updatesEnabled
+    ? nodes.filter((node) => node.selected && !outOfScope.has(node.identity))
+    : [];
+  const isAwaited = ({ result, notSeenSinceRestore }: NodePlan) =>
+    notSeenSinceRestore && result === PlanResult.UNCHANGED && !options.force;
   return {
     ...planned,
     ...comparison,
@@ -66,9 +78,8 @@ export async function prepareReview(
     addresses: provisioner.target.addresses,
     contextName: contextNameOf(context),
     hasFilter: hasFilter(flags),
-    selected: updatesEnabled
-      ? namesOf(nodes.filter((node) => node.selected && !outOfScope.has(node.identity)))
-      : [],
+    selected: namesOf(selected),
+    awaited: namesOf(selected.filter(isAwaited)),
     withoutSecret: namesOf(nodes.filter(({ leftOutReason }) => leftOutReason === 'SECRET_MISSING')),
   };
 }
@@ -99,6 +110,11 @@ export async function warnAboutReview(
     }));
   const updated = inScope.filter(({ identity }) => selected.has(identity));
   warnAboutNodes(updated, inScope, new Map(nodes.map((node) => [node.identity, node])), terminal);
+  warnAboutRestore(
+    nodes.filter(({ identity }) => !outOfScope.has(identity)),
+    false,
+    terminal,
+  );
   warnAboutServices(
     plansWithFindings(review).filter(({ identity }) => selected.has(identity)),
     flags.force === true,

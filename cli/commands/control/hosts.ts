@@ -145,13 +145,13 @@ export function defineUpdate(command: Command, terminal: Terminal, args: readonl
   command.option('--secret <NAME>', 'select only the nodes whose templates use this secret', parseSecretName);
   addUpdateOptions(command).addHelpText(
     'after',
-    '\nWith an ID, waits for the result. With filters or --all, leaves out the nodes that would\n' +
+    '\nWith an ID, waits for the result. With several IDs, filters or --all, leaves out the nodes that would\n' +
       'not change, asks for confirmation, updates a single node, and then --batch nodes at a time.',
   );
   addConnectionOptions(addRolloutOptions(command), 'provisioner', timeout).action(
-    (identity: string | undefined, flags: RolloutFlags) => {
-      rejectPattern(identity);
-      return runRollout({ name: 'update', identity, flags, args }, terminal);
+    (identities: string[], flags: RolloutFlags) => {
+      for (const identity of identities) rejectPattern(identity);
+      return runRollout({ name: 'update', identities, flags, args }, terminal);
     },
   );
 }
@@ -179,9 +179,11 @@ function defineOperation(
   addConnectionOptions(addRolloutOptions(command), 'provisioner', timeout).action(
     (identity: string | undefined, flags: RolloutFlags) => {
       rejectPattern(identity);
-      return identity === undefined || hasRolloutFlags(flags)
-        ? runRollout({ name, identity, flags, args }, terminal)
-        : single(identity, flags);
+      if (identity !== undefined && !hasRolloutFlags(flags)) return single(identity, flags);
+      return runRollout(
+        { name, identities: identity === undefined ? [] : [identity], flags, args },
+        terminal,
+      );
     },
   );
 }

@@ -1,30 +1,24 @@
-// The commands `slipway identity retire`, `forget`, `allow-rebind` and `open`.
+// The commands `slipway identity retire`, `forget` and `allow-rebind`.
 
 import {
   AllowRebindResponse,
   BindingState,
   ForgetIdentityResponse,
-  OpenEnrolmentResponse,
   RetireIdentityResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration } from '../../../shared/grpc/time.js';
-import { isOfEnrolledNode } from '../../../shared/model/empty-store.js';
-import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { confirm } from '../../confirm.js';
 import { withIdentities } from '../../connection/connect.js';
 import { commandsFor } from '../../connection/options.js';
-import { fetchSiteLabel, labelSite } from '../../connection/site-label.js';
-import { waitForProvisioner } from '../../connection/wait.js';
+import { fetchSiteLabel } from '../../connection/site-label.js';
 import { bindingLines } from '../../presentation/fleet/identities.js';
-import { printJson } from '../../presentation/json/print.js';
 import { formatClock } from '../../presentation/text/time.js';
 import { viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
 import { changeEach } from './each.js';
-import { type IdentityConnection, type IdentityOptions, listPending, selectBindings } from './list.js';
+import { type IdentityConnection, type IdentityOptions, selectBindings } from './list.js';
 import { remainsLines } from './remains.js';
 
 export async function retire(
@@ -118,49 +112,6 @@ export function allowRebind(
       terminal,
     ),
   );
-}
-
-export async function open(
-  options: IdentityOptions & { readonly keepRevision?: true; readonly wait?: true },
-  terminal: Terminal,
-): Promise<void> {
-  if (options.wait) await waitForProvisioner(options, terminal);
-  const response = await withIdentities(options, terminal, async (connection) => {
-    await askIfStoreIsLost(connection, options, terminal);
-    return await connection.call(connection.client.openEnrolment, { keepRevision: options.keepRevision });
-  });
-  if (options.json)
-    await printJson(
-      'slipway.provisioner.v1.OpenEnrolmentResponse',
-      OpenEnrolmentResponse,
-      response,
-      terminal,
-    );
-  else terminal.out(response.wasClosed ? 'Enrolment is open.\n' : 'Enrolment was already open.\n');
-}
-
-/** A node that is enrolled shows that a new store replaces a lost one. With --yes or without a terminal, it only warns. */
-async function askIfStoreIsLost(
-  connection: IdentityConnection,
-  { yes }: IdentityOptions,
-  terminal: Terminal,
-): Promise<void> {
-  const { site, nodeKeys } = await connection.call(ProvisionerServiceService.getStatus, {});
-  if (!nodeKeys?.storeIsNew) return;
-  // The status lags behind discovery's refusals by a few seconds, and an older provisioner's lacks storeIsLost.
-  const { machines } = await listPending(connection, terminal);
-  const enrolled = machines.filter(({ refusal }) => refusal !== undefined && isOfEnrolledNode(refusal));
-  if (!nodeKeys.storeIsLost && enrolled.length === 0) return;
-  const example = enrolled[0]?.refusal?.identity;
-  const missing = example
-    ? `${count(enrolled.length, 'enrolled node')}, such as ${printable(example)}`
-    : 'enrolled nodes';
-  terminal.err(
-    `warning: the store is lost: it lacks ${missing}.\n` +
-      'Once it is open, any machine with a valid token can take a name that you have not approved. To keep the names, run "slipway restore" instead.\n',
-  );
-  if (terminal.ask === undefined || yes) return;
-  await confirm({ action: 'open enrolment', site: labelSite(site, connection) }, terminal);
 }
 
 function requestsFor(names: readonly string[]): { readonly identity: string }[] {

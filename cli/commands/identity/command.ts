@@ -5,12 +5,17 @@ import { addConnectionOptions } from '../../connection/options.js';
 import { parseTimeout } from '../../options/parsers.js';
 import type { Terminal } from '../../terminal.js';
 import { approve } from './approve.js';
-import { allowRebind, forget, open, retire } from './change.js';
+import { allowRebind, forget, retire } from './change.js';
 import { list, pending } from './list.js';
+import { open } from './open.js';
 
 const approveHelp = `
 Compare each fingerprint with the one that "slipway agent status" shows on the machine: any machine can appear as
 pending. A name alone is enough only if it is free, and the one machine that claims it has shown a valid token.`;
+
+const openHelp = `
+After a restore or a failover, it first prints what differs between the nodes and the store, and what to do. Run it again
+to see what remains.`;
 
 /** Forgetting waits for the node's run to end. */
 const changeTimeout = '90s';
@@ -71,9 +76,10 @@ export function defineIdentity(identity: Command, terminal: Terminal): void {
     .option('--for <DURATION>', 'length of the window, at most 30d; 0 closes it (default: 1h)', parseWindow)
     .action((names: string[], options) => allowRebind(names, options, terminal));
   define('open', 'Let new nodes enrol, on a new production site or after a restore or a failover')
-    .option('-y, --yes', 'do not ask if the store appears to be lost')
+    .option('-y, --yes', 'do not ask if the store was restored, or appears to be lost')
     .option('--wait', 'wait up to two minutes for a provisioner that is still starting')
-    .option('--keep-revision', 'keep the restored revision of published profiles, without "slipway apply"')
+    .option('--keep-revision', 'the restored profiles are the latest, so do not advise "slipway apply"')
+    .addHelpText('after', openHelp)
     .action((options) => open(options, terminal));
 }
 

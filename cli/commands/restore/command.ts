@@ -23,7 +23,7 @@ import { type RestoredSite, type RestoreOptions, restoreSite } from '../../site/
 import { type ContainerEngine, findContainerEngine } from '../../site/runtime/container-engine.js';
 import { installSite } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
-import { isPublishing, readSettings } from '../../site/settings.js';
+import { readSettings } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
 
 interface Options extends Omit<RestoreOptions, 'decryption'> {
@@ -123,8 +123,20 @@ async function prepareDecryption(
   return decryption;
 }
 
-const storedSecretsStep =
-  '  stored secrets              repeat each slipway secret set and delete, or updates deliver the old values\n';
+function openStep(created: string): string {
+  return `The store lacks your changes since ${created}. Rollouts are stopped and no new machine can enrol, while enrolled nodes keep renewing.
+Run this, and do what it prints:
+  slipway identity open --wait
+`;
+}
+
+/** Without node keys, a site has nothing to open, and cannot compare its nodes. */
+function repeatStep(created: string): string {
+  return `Rollouts are stopped. Repeat your changes since ${created}: revocations of tokens and operators, and changes of the
+profiles, the secrets, the settings and the helper. If you turn node_keys on, then run:
+  slipway identity open
+`;
+}
 
 function nextSteps(
   site: string,
@@ -160,17 +172,7 @@ ${caAdvice(site, newerCas)}
 If the certificates have expired or this host has a new name, run "slipway certs renew [--host NAME]".
 ${runtime === 'systemd' ? 'The units are installed. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
 ${list([...start, ...select, 'slipway status'])}
-A node that reports is shown as in the backup until its next report, even if it has failed since.
-Enrolment is closed and rollouts are stopped, while enrolled nodes keep renewing. Repeat your changes since ${created}:
-  approvals and retirements   slipway identity approve, retire and forget
-  token revocations           slipway token revoke, also for limited tokens that were used since then
-  operator revocations        slipway operator revoke
-${isPublishing(site) ? storedSecretsStep : ''}  profile edits               and edits of secrets, the settings and the helper; then ${isPublishing(site) ? 'run "slipway apply", even without edits' : 'check "slipway plan"'}
-  certificate names           in the profiles; once the site is open, renewals deliver the restored names
-
-${usesNodeKeys ? 'Then' : 'Closed enrolment has no effect while node_keys is off. After you turn node_keys on,'} let new nodes enrol:
-  slipway identity open
-`;
+${usesNodeKeys ? openStep(created) : repeatStep(created)}`;
 }
 
 function caAdvice(site: string, { kinds, stale, reverted }: NewerCas): string {

@@ -80,6 +80,9 @@ export function planWarning(
     return `This change has already failed on ${list(repeated)}. Fix or revert it${withApply}, and plan again. If the fault was in those nodes, repair them and update each by its name.`;
   if (failedElsewhere.length > 0)
     return `The same profile has failed, or has no result yet, on ${list(failedElsewhere)}. See "slipway why ${printable(failedElsewhere[0] ?? '')}" before you go on.`;
+  const newer = names(({ contentUnknown }) => contentUnknown === true);
+  if (newer.length > 0)
+    return `The content of ${list(newer)} is newer than the store. Only an update that names a node replaces it.`;
   const unconfirmed = names(({ reason }) => reason === 'UPDATE_UNCONFIRMED');
   if (unconfirmed.length > 0)
     return `An update has no result yet on ${list(unconfirmed)}. Wait for it and plan again, because a change can cut a node off.`;
@@ -207,6 +210,7 @@ export function grouped(nodes: readonly NodePlan[]): NodePlan[][] {
       effectNotes(node),
       node.reason,
       node.message,
+      node.contentUnknown,
       editedPaths(node),
     ]);
     if (groups.get(key)?.push(node) === undefined) groups.set(key, [node]);

@@ -10,6 +10,7 @@ import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { joinWords } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
+import { examples } from '../describe/attention.js';
 import { adviceLine, describeFinding } from '../describe/findings.js';
 import { editedPaths } from '../describe/installation.js';
 import { joinLines, printableLines } from '../text/multiline.js';
@@ -55,9 +56,6 @@ const limits = { groups: 10, nodes: 10, paths: 20 };
 const reprovisionSingly =
   'To apply the changes, set node_keys for updates in place, or reprovision only the nodes that would change, by their IDs. The others could stay in provisioning mode.';
 
-const restoreCaution =
-  'If the site was restored, the unknown nodes can have newer files than the profiles, which an update would undo.';
-
 export function planLines(plan: PlanNodesResponse, layout: PlanLayout, view: View): string[] {
   if (plan.profilesProblem !== '') return invalidProfilesLines(plan.profilesProblem, view);
   if (plan.nodes.length === 0) return ['No confirmed node matches, so nothing would change.'];
@@ -65,6 +63,7 @@ export function planLines(plan: PlanNodesResponse, layout: PlanLayout, view: Vie
   return [
     ...groupLines(plan.nodes, layout.full, view),
     totalsLine(plan),
+    ...notSeenLines(plan.nodes),
     nextStep(plan, layout),
     ...(mustWait ? [`${pausedAdvice}.`] : []),
   ];
@@ -143,6 +142,16 @@ export function totalsLine(
   return `Planned ${count(nodes.length + omitted, 'node')}${source}: ${totals.join(', ')}.`;
 }
 
+function notSeenLines(nodes: readonly NodePlan[]): string[] {
+  const names = nodes
+    .filter(({ notSeenSinceRestore }) => notSeenSinceRestore)
+    .map(({ identity }) => identity);
+  if (names.length === 0) return [];
+  return [
+    `The plan may be out of date for ${count(names.length, 'node')} without a check-in since a restore or a failover: ${examples(names, names.length)}.`,
+  ];
+}
+
 function inSection(nodes: readonly NodePlan[], section: Section): NodePlan[] {
   return nodes.filter((node) => sectionOf(node) === section);
 }
@@ -178,10 +187,9 @@ function nextStep(
 
   const command = printable(joinWords(['slipway', updatesEnabled ? 'update' : 'reprovision', ...selection]));
   const how = updatesEnabled ? `run: ${command}` : `set node_keys for updates in place, or run: ${command}`;
-  const caution = nodes.some(({ reason }) => reason === 'NO_DELIVERY') ? `${restoreCaution} ` : '';
   if (hasChanges)
-    return `${caution}To apply the changes${hasUnknown ? ' and bring the unknown nodes up to date' : ''}, ${how}`;
-  if (hasUnknown) return `${caution || 'No change is known. '}To bring the unknown nodes up to date, ${how}`;
+    return `To apply the changes${hasUnknown ? ' and bring the unknown nodes up to date' : ''}, ${how}`;
+  if (hasUnknown) return `No change is known. To bring the unknown nodes up to date, ${how}`;
   if (
     has('PROFILE_LOST') ||
     has('SECRET_MISSING') ||

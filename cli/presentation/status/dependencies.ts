@@ -103,12 +103,11 @@ export function credentialLine(credential: CredentialStatus, view: View): Styled
   return { text: `${printable(name)}: ${verb} ${formatTime(expiresAt, view)}`, style };
 }
 
-export function nodeKeysLine({ nodeKeys, profiles }: GetStatusResponse): StyledText {
+export function nodeKeysLine({ nodeKeys }: GetStatusResponse): StyledText {
   if (!nodeKeys?.enrolmentClosed) return printable(nodeKeys?.mode ?? '');
   // The site's problem has the advice, which depends on whether the store is lost.
   if (nodeKeys.storeIsNew) return { text: 'enrolment is closed, because the store is new', style: 'busy' };
-  const apply = profiles?.publication?.isRestored ? '"slipway apply" and ' : '';
-  const text = `enrolment is closed after a restore or a failover; check the bindings, then run ${apply}"slipway identity open"`;
+  const text = 'enrolment is closed after a restore or a failover; run "slipway identity open"';
   return { text, style: 'bad' };
 }
 

@@ -106,6 +106,7 @@ async function start(
     identities,
     batchSize,
     maxFailures,
+    named: false,
     ...(name === 'update' &&
       plan && {
         revision: plan.revision,

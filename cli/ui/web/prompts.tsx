@@ -66,7 +66,7 @@ export const resumePrompt: Prompt = {
 export const openEnrolmentPrompt: Prompt = {
   question: 'Open enrolment?',
   effect:
-    'Any machine with a valid token can then take a name that is not bound, and renewals deliver the certificate names in the profiles. Check the bindings and the profiles first.',
+    'Any machine with a valid token can then take a name that is not bound, and renewals deliver the certificate names in the profiles. After a restore, run "slipway identity open" instead, which first shows what the store lacks.',
   label: 'Open enrolment',
   request: { action: 'open-enrolment' },
 };

@@ -37,6 +37,7 @@ import { entriesPerPage } from '../updates/rollouts/rollout-store.js';
 import { type RolloutRequest, Rollouts } from '../updates/rollouts/rollouts.js';
 import { describeWait } from '../updates/rollouts/waits.js';
 import { choices, fingerprintArgument, identityArgument, parseRequest } from './arguments.js';
+import { isUpdateById } from './compat/older-update-by-id.js';
 import { callerOf, withRpcErrors } from './control-status.js';
 import { rolloutFleet } from './rollout-fleet.js';
 import { served } from './rpcs.js';
@@ -85,6 +86,7 @@ const startSchema = z
     fingerprints: choices(fingerprintArgument, maxNodesPerRequest),
     followFacts: z.boolean().optional(),
     allowRemoval: z.boolean().optional(),
+    named: z.boolean().optional(),
   })
   .refine(({ fingerprints, identities }) => [0, identities.length].includes(fingerprints.length), {
     path: ['fingerprints'],
@@ -183,9 +185,10 @@ export function rolloutService(
   return { ...served(RolloutServiceService, implementation), rollouts, attention };
 }
 
-function requestOf({ wait, followFacts, ...request }: z.infer<typeof startSchema>): RolloutRequest {
+function requestOf({ wait, followFacts, named, ...request }: z.infer<typeof startSchema>): RolloutRequest {
   const fingerprints = followFacts ? request.fingerprints.map(asEstimate) : request.fingerprints;
-  return { ...request, fingerprints, waitMs: wait };
+  const isNamed = named ?? isUpdateById({ ...request, followFacts });
+  return { ...request, fingerprints, waitMs: wait, ...(isNamed && { isNamed }) };
 }
 
 function found(id: string, rollout: Rollout | undefined): Rollout {

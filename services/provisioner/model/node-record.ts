@@ -99,6 +99,8 @@ export interface RecordedInstallation extends Installation {
   readonly reportKey?: string | undefined;
   /** True while the provisioner has yet to fetch the node's changed facts or installation. */
   readonly awaitsInspection?: true | undefined;
+  /** True if the store has lost this configuration. Read it through `hasUnknownContent`. */
+  readonly isUnknown?: true | undefined;
 }
 
 /** When a node last checked in, and which site CAs it then trusted. */

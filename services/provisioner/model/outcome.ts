@@ -31,6 +31,7 @@ export type UpdateFailureReason =
   | 'PLAN_CHANGED'
   | 'PROFILE_LOST'
   | 'REMOVAL_NOT_PLANNED'
+  | 'CONTENT_UNKNOWN'
   | 'CANCELLED';
 
 /** Why an upgrade that the helper requested did not happen. */

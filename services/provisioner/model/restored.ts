@@ -1,6 +1,8 @@
 // Defines "restored". The event log gets a new ID exactly when the store may have gone back in time: after
 // `slipway restore`, a failover, a restored dump or a copied data_dir. An import and an upgrade keep the ID.
 
+import type { NodeRecord } from './node-record.js';
+
 /** Differs from the ID of every log. */
 export const noLogId = '';
 
@@ -16,4 +18,10 @@ export function isRestoredSince(writtenUnder: string | undefined, logId: string)
 /** Returns the short form of a log's ID, with which an installation's `reportKey` starts. */
 export function logMarkOf(logId: string): string {
   return logId.slice(-8);
+}
+
+/** Returns true if the record's installation was reported under another log, so that the node may have changed since. */
+export function isNotSeenSinceRestore({ installation }: NodeRecord, logId: string): boolean {
+  const key = installation?.reportKey;
+  return key !== undefined && !key.startsWith(logMarkOf(logId));
 }

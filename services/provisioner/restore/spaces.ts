@@ -7,6 +7,7 @@ import { storedSecretSchema } from '../content/profiles/secrets/secret-store.js'
 import { bindingSchema, tombstoneSchema } from '../identity/bindings/bindings.js';
 import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';
 import { tokenTimesSchema } from '../identity/bindings/token-uses.js';
+import { unknownNodesSchema } from '../identity/bindings/unknown-nodes.js';
 import { issuedTokenSchema } from '../identity/tokens/issued-tokens.js';
 import { approvalsSchema, laterApprovals } from '../model/ca-approvals.js';
 import { lineageOf, lineageSchema } from '../model/lineage.js';
@@ -73,8 +74,9 @@ export const siteRules: Readonly<Record<SiteKey, SpaceRule>> = {
   problems: fromBackup(announcedSchema),
   'pruned-tokens': fromBackup(tokenTimesSchema),
   restore: reset(z.string(), ({ id }) => id),
-  // The history names the old log, so the site asks for another publication.
+  // The history names the old log until the next publication.
   revisions: fromBackup(historySchema),
+  'unknown-nodes': fromBackup(unknownNodesSchema),
   'write-probe': fromBackup(z.string()),
 };
 

@@ -270,9 +270,7 @@ export class UpdateWorker {
     const { report } = state;
     const { lastError } = this.#run.progress;
     this.#run = undefined;
-    // No new check-in follows these results, although they can change the node's condition.
-    if (report && (outcome.kind === 'UNCHANGED' || outcome.kind === 'REFUSED'))
-      await tracker.follow(identity, report);
+    if (report && changesCondition(outcome)) await tracker.follow(identity, report);
     switch (outcome.kind) {
       case 'DOWNLOADING':
         if (this.#countStalls(runId, outcome.progress.receivedBytes) >= maxDownloadStalls)
@@ -341,4 +339,10 @@ export class UpdateWorker {
     }
     this.#wasWoken = false;
   }
+}
+
+/** Returns true for the results that can change the node's condition, although no new check-in follows them. */
+function changesCondition(outcome: UpdateOutcome): boolean {
+  if (outcome.kind === 'DECLINED') return outcome.reason === 'CONTENT_UNKNOWN';
+  return outcome.kind === 'UNCHANGED' || outcome.kind === 'REFUSED';
 }

@@ -61,6 +61,7 @@ export class RolloutSite {
   /** Why the stored records are not current. */
   recordsRefusal: Refusal | undefined;
   revision = 'r1';
+  isStoreRestored = false;
   /** The current content of every node. */
   fingerprint = '';
   workMs = 2_000;
@@ -106,6 +107,7 @@ export class RolloutSite {
       evaluator: { fingerprint: async () => parseFingerprint(this.fingerprint) },
       revision: () => this.revision,
       storeId: () => 'log',
+      isStoreRestored: async () => this.isStoreRestored,
       catchUpMs: this.catchUpMs,
       noteFailure: async (...failure) => void this.notedFailures.push(failure),
       events: { publish: (event) => void this.events.push(event) },

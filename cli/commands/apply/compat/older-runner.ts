@@ -113,7 +113,7 @@ export class OlderRunner implements ChangeRunner {
       throw new CommandError('no rollout was started, because someone else has published another revision');
     if (interrupt.aborted) throw new CommandError('interrupted; no rollout was started');
     if (selection.selected.length === 0) return { ...change, leftOut: selection.leftOut };
-    const invocation = { name: 'update', identity: undefined, flags } as const;
+    const invocation = { name: 'update', identities: [], flags } as const;
     const rollout = await startSelected(invocation, selection, this.#provisioner.call, interrupt);
     return { ...change, leftOut: selection.leftOut, rollout: rollout.id };
   }

@@ -20,6 +20,7 @@ import type { EnrolmentSwitch } from './enrolment-switch.js';
 import { revocationEffect, unconfiguredOf, withOverride } from './first-configuration.js';
 import type { KeyRefusals, PendingMachine } from './key-refusals.js';
 import type { BindingPublisher } from './publisher.js';
+import type { UnknownNodes } from './unknown-nodes.js';
 
 export interface BindingCommandsOptions extends Pick<Runtime, 'clock' | 'events'> {
   /** Undefined if nodes need no token. */
@@ -28,6 +29,7 @@ export interface BindingCommandsOptions extends Pick<Runtime, 'clock' | 'events'
   readonly bindings: Bindings;
   readonly enrolmentSwitch: EnrolmentSwitch;
   readonly keyRefusals: KeyRefusals;
+  readonly unknownNodes: Pick<UnknownNodes, 'names' | 'forget'>;
   readonly refusals: Pick<SiteRefusals, 'list'>;
   readonly publisher: BindingPublisher;
   readonly adoption: Adoption;
@@ -185,6 +187,7 @@ export class BindingCommands {
     events.publish(bindingChanged(identity, 'FORGOTTEN', updated, by));
     await records.flushBriefly();
     await this.#options.deliveries.forget(identity);
+    await this.#options.unknownNodes.forget(identity);
   }
 
   /** @param ms 0 closes an open window */
@@ -231,8 +234,9 @@ export class BindingCommands {
 
   /** A mistyped name must not look like a success. */
   async #isKnown(identity: Identity): Promise<boolean> {
-    const { bindings, records, refusals } = this.#options;
+    const { bindings, records, refusals, unknownNodes } = this.#options;
     if ((bindings.get(identity) ?? records.get(identity)) !== undefined) return true;
+    if (unknownNodes.names.includes(identity)) return true;
     return (await refusals.list({ identity, limit: 1 })).refusals.length > 0;
   }
 

@@ -23,7 +23,9 @@ export interface EnrolmentSwitchOptions extends Pick<Runtime, 'clock' | 'log' | 
 }
 
 /** An invalid entry closes enrolment. */
-export const enrolmentSchema = z.object({ logId: z.string() }).catch({ logId: noLogId });
+export const enrolmentSchema = z
+  .object({ logId: z.string(), wasRestored: z.boolean().optional() })
+  .catch({ logId: noLogId });
 
 /** Another member may open enrolment. */
 const refreshMs = 5_000;
@@ -32,7 +34,7 @@ const warnings: Readonly<Record<EnrolmentClosure, string>> = {
   NEW: `no new node can enrol, because the store is new. ${emptyStoreAdvice.NEW}`,
   LOST: `no new node can enrol, because the store is new and replaces a lost one: nodes report that they are enrolled. ${emptyStoreAdvice.LOST}`,
   RESTORED:
-    'no new node can enrol, because the store was restored or failed over and may have lost bindings; check them, then run "slipway identity open"',
+    'no new node can enrol, because the store was restored or failed over and may have lost bindings; run "slipway identity open", which first shows what differs',
 };
 
 export class EnrolmentSwitch {
@@ -41,6 +43,7 @@ export class EnrolmentSwitch {
   /** The log that the store last named. Undefined until the first enrolment. */
   #openFor: string | undefined;
   #isEmpty = false;
+  #wasRestored = false;
   #hasSeenEnrolledNode = false;
   #warnedOf: EnrolmentClosure | undefined;
 
@@ -57,6 +60,11 @@ export class EnrolmentSwitch {
 
   get isClosed(): boolean {
     return this.closure !== undefined;
+  }
+
+  /** True if the store has ever been restored or lost, so that it can lack nodes that are enrolled. */
+  get mayLackNodes(): boolean {
+    return this.#wasRestored || this.closure === 'RESTORED' || this.closure === 'LOST';
   }
 
   /** Call it for the events of every member, so that all members give the same advice. */
@@ -90,12 +98,19 @@ export class EnrolmentSwitch {
     return isEmptyStore(this.closure);
   }
 
+  /** Returns true from a restore or a failover until a person opens the site. @throws the store's error */
+  async isRestored(): Promise<boolean> {
+    await this.#read();
+    return this.closure === 'RESTORED';
+  }
+
   /** Returns false if enrolment was already open. @throws the store's error */
   async open(): Promise<boolean> {
     await this.#read();
     const wasClosed = this.isClosed;
     while (this.isClosed) {
-      await this.#entry.update((current) => ({ ...current, logId: this.#options.logId() }));
+      const opened = { logId: this.#options.logId(), ...(this.mayLackNodes && { wasRestored: true }) };
+      await this.#entry.update((current) => ({ ...current, ...opened }));
       await this.#read();
     }
     return wasClosed;
@@ -114,6 +129,7 @@ export class EnrolmentSwitch {
     const entry = await this.#entry.get();
     if (entry !== undefined) this.#openFor = entry.logId;
     this.#isEmpty = entry === undefined;
+    this.#wasRestored = entry?.wasRestored === true;
     const { closure } = this;
     if (closure !== undefined && closure !== this.#warnedOf)
       log.warn({ event: 'enrolment_closed' }, warnings[closure]);

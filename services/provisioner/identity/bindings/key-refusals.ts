@@ -11,12 +11,14 @@ import type { Machine } from '../../model/binding.js';
 import { joinReasons } from '../../model/join.js';
 import { tpmReasons } from '../../model/tpm.js';
 import type { Bindings } from './bindings.js';
+import type { UnknownNodes } from './unknown-nodes.js';
 
 export interface KeyRefusalsOptions {
   /** Undefined if nodes need no token. */
   readonly tokenRevocations?: TokenRevocations | undefined;
   readonly refusals: Pick<SiteRefusals, 'own' | 'list'>;
   readonly bindings: Bindings;
+  readonly unknownNodes: Pick<UnknownNodes, 'refusals'>;
   readonly metrics: Metrics;
   readonly clock: Clock;
 }
@@ -104,8 +106,11 @@ export class KeyRefusals {
     const withToken = refusals.own
       .list({ ...query, limit: Number.POSITIVE_INFINITY })
       .refusals.filter(({ hasValidToken }) => hasValidToken);
+    const stored = this.#options.unknownNodes.refusals.filter(
+      (each) => identity === '' || each.identity === identity,
+    );
     const byName = new Map<Identity, Map<string, Refusal>>();
-    for (const refusal of [...withToken, ...list.refusals]) {
+    for (const refusal of [...withToken, ...list.refusals, ...stored]) {
       const name = refusal.identity as Identity;
       const binding = bindings.get(name);
       // A machine that a later decision has left out is listed again when it next reports.

@@ -20,6 +20,7 @@ import { KeyRefusals } from './key-refusals.js';
 import { BindingPublisher } from './publisher.js';
 import { Reservations } from './reservations.js';
 import { pruneUses } from './token-uses.js';
+import { UnknownNodes } from './unknown-nodes.js';
 
 export interface NodeKeysOptions extends Pick<Runtime, 'clock' | 'log' | 'events' | 'signal'> {
   /** Undefined if nodes need no token. */
@@ -48,6 +49,7 @@ interface NodeKeysStatus {
 }
 
 const pruneIntervalMs = 3_600_000;
+const unknownNodesPollMs = 5_000;
 
 export class NodeKeys {
   readonly mode: NodeKeysMode;
@@ -58,6 +60,7 @@ export class NodeKeys {
   readonly publisher: BindingPublisher;
   readonly enrolmentSwitch: EnrolmentSwitch;
   readonly keyRefusals: KeyRefusals;
+  readonly unknownNodes: UnknownNodes;
   readonly enroller: Enroller;
   readonly gate: Gate;
   readonly #options: NodeKeysOptions;
@@ -77,7 +80,12 @@ export class NodeKeys {
       },
     });
     const enrolmentSwitch = new EnrolmentSwitch({ ...options, logId: () => eventLog.position().logId });
-    const keyRefusals = new KeyRefusals({ ...options, bindings });
+    const unknownNodes = new UnknownNodes({
+      ...options,
+      bindings,
+      mayLackNodes: () => enrolmentSwitch.mayLackNodes,
+    });
+    const keyRefusals = new KeyRefusals({ ...options, bindings, unknownNodes });
     // A commit checks the log's head. A single provisioner's log changes its ID only at start.
     const verifyStore = async () => membership && (await eventLog.committed());
     this.#options = options;
@@ -88,6 +96,7 @@ export class NodeKeys {
     this.reservations = reservations;
     this.enrolmentSwitch = enrolmentSwitch;
     this.keyRefusals = keyRefusals;
+    this.unknownNodes = unknownNodes;
     this.publisher = new BindingPublisher({ ...options, bindings, reservations, isRequired: mode !== 'off' });
     this.enroller = new Enroller({
       ...options,
@@ -132,6 +141,10 @@ export class NodeKeys {
   start(): void {
     if (this.mode === 'off') return;
     this.enrolmentSwitch.watch();
+    // The site's problems report a failing store.
+    void repeat(this.#options, { everyMs: unknownNodesPollMs }, () =>
+      this.unknownNodes.poll().catch(() => {}),
+    );
     void repeat(this.#options, { everyMs: pruneIntervalMs, waitsFirst: true }, () => this.#pruneUses());
   }
 

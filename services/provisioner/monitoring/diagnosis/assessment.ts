@@ -4,6 +4,7 @@ import { findCause } from '../../../../shared/model/causes.js';
 import { hasUncertainFiles } from '../../model/failed-update.js';
 import type { Assessment } from '../../model/node-record.js';
 import { refusalReason } from '../../model/outcome.js';
+import { hasUnknownContent } from '../../model/unknown-content.js';
 import { explain, plannedCause } from './circumstances.js';
 import { replacementOf } from './machines.js';
 import type { Detected, Subject } from './subject.js';
@@ -47,6 +48,11 @@ export function updateBlocked(subject: Subject): Detected {
   const code = plannedCause(reason, inputs?.profile, subject.site.traits);
   const { cause, remedy = [] } = explain(subject, 'cannot be updated', code);
   return { cause, reason, advice: code === 'NO_PROFILE' ? remedy : [showMessage, remedy] };
+}
+
+export function contentUnknown({ record }: Subject): Detected {
+  if (!hasUnknownContent(record)) return undefined;
+  return { cause: 'has content that is newer than the store, so only an update by its name replaces it' };
 }
 
 export function conditionUnknown(subject: Subject): Detected {

@@ -5,7 +5,7 @@ import { keylessAdvice } from '../../../../shared/refusals/advice.js';
 import { runningClone } from '../../model/node-condition.js';
 import { isWithin } from '../../model/node-past.js';
 import { checkInResolutionMs, type NodeRecord } from '../../model/node-record.js';
-import { logMarkOf } from '../../model/restored.js';
+import { isNotSeenSinceRestore } from '../../model/restored.js';
 import type { Detected, NameClaim, Occurrence, SiteState, Subject } from './subject.js';
 
 /** Exceeds the check-in interval of 500,000 nodes, which is 83 minutes. */
@@ -16,14 +16,15 @@ const conflictTtlMs = 2 * 3_600_000;
 /** Allows for the jitter of a check-in, and for a restart of the agent. */
 const lateCheckIn = { share: 1.25, graceMs: 10_000 };
 
-export function notCheckingIn({ record: { checkIn }, now }: Subject): Detected {
-  if (checkIn === undefined || now - checkIn.at <= maxSilenceMs) return undefined;
-  return { cause: 'has stopped checking in', since: checkIn.at };
+export function notCheckingIn(subject: Subject): Detected {
+  const { checkIn } = subject.record;
+  if (checkIn === undefined || subject.now - checkIn.at <= maxSilenceMs) return undefined;
+  const origin = notSeenSinceRestore(subject) && 'NOT_SEEN_SINCE_RESTORE';
+  return { cause: 'has stopped checking in', since: checkIn.at, origin };
 }
 
-export function notSeenSinceRestore({ record: { installation }, site: { logId } }: Subject): Detected {
-  const key = installation?.reportKey;
-  if (key === undefined || logId === undefined || key.startsWith(logMarkOf(logId))) return undefined;
+export function notSeenSinceRestore({ record, site: { logId } }: Subject): Detected {
+  if (logId === undefined || !isNotSeenSinceRestore(record, logId)) return undefined;
   return {
     cause: 'has not checked in since a restore or a failover, so its record may lack a later failure',
   };

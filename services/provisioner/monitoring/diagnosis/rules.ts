@@ -247,6 +247,17 @@ const table = {
     ],
     detect: credentials.renewalWaiting,
   },
+  CONTENT_UNKNOWN: {
+    severity: 'WARNING',
+    health: 'OUTDATED',
+    title: 'with content that is newer than the store',
+    meaning:
+      'The node has [content that the store has lost](updates.md#after-a-restore), usually in a restore. Ends when an update or a reprovisioning that names the node succeeds, or when the name is retired',
+    advice: causes.CONTENT_UNKNOWN.remedy,
+    groupAdvice: 'Run "slipway identity open", which lists the nodes and the next steps',
+    isPlanResult: true,
+    detect: assessment.contentUnknown,
+  },
   UPDATE_MISSED: {
     severity: 'WARNING',
     health: 'OUTDATED',
@@ -455,8 +466,11 @@ const table = {
     health: 'WELL',
     title: 'not seen since a restore or a failover',
     meaning:
-      "An enrolled node has not checked in since a restore or a failover. Its health is that of its record, which may lack a later failure. Ends at the node's next check-in",
-    advice: "Wait for the node's next check-in, and check that its agent is running",
+      "An enrolled node has not checked in since a restore or a failover. Its health is that of its record, which may lack a later failure. Ends at the node's next check-in, or when the name is retired",
+    advice: [
+      "Wait for the node's next check-in, and check that its agent is running",
+      'If the machine is gone for good, run "slipway identity retire NAME"',
+    ],
     follows: ['NOT_CHECKING_IN'],
     // A restored site must return the same plans as its original.
     isPlanResult: true,

@@ -21,6 +21,8 @@ export interface NodeMetricsOptions extends Pick<Runtime, 'clock' | 'log' | 'sig
 export interface NodeMetrics extends EventSink {
   /** Counts the nodes with overdue and expired credentials. */
   alarms(): Readonly<Record<'EXPIRING' | 'EXPIRED', number>>;
+  /** Counts the nodes that have the finding. */
+  count(code: FindingCode): number;
 }
 
 const checkIntervalMs = 60_000;
@@ -114,7 +116,7 @@ export function createNodeMetrics(options: NodeMetricsOptions): NodeMetrics {
     return { EXPIRING: nodesWith('CREDENTIALS_EXPIRING', tally), EXPIRED: expired };
   };
   void repeat(options, { everyMs: checkIntervalMs, waitsFirst: true }, alarms);
-  return { publish: updateCounter(metrics), alarms };
+  return { publish: updateCounter(metrics), alarms, count: (code) => nodesWith(code, cache.recent()) };
 }
 
 function updateCounter(metrics: Metrics): EventSink['publish'] {

@@ -35,9 +35,15 @@ export const problemKinds = {
     'CRITICAL',
     'Start discovery, and check that the provisioner can reach its address.',
   ],
-  ENROLMENT_CLOSED: [
-    'CRITICAL',
-    'Check the bindings and the certificate names in the profiles, then run `slipway identity open`.',
+  ENROLMENT_CLOSED: ['CRITICAL', 'Run `slipway identity open`, which first shows what the store lacks.'],
+  NODES_UNKNOWN: [
+    'WARNING',
+    'Run `slipway identity pending`, and approve each node. Retire those that are gone or are not yours.',
+  ],
+  CONTENT_UNKNOWN: ['WARNING', 'Run `slipway identity open`, which lists the nodes and the next steps.'],
+  NOT_SEEN_SINCE_RESTORE: [
+    'WARNING',
+    'Running nodes check in within minutes. `slipway fleet --finding NOT_SEEN_SINCE_RESTORE` lists the others. Start them, or retire those that are gone.',
   ],
   ORIGINAL_RUNNING: [
     'CRITICAL',

@@ -47,6 +47,8 @@ export interface ProblemSources extends PolledSources {
   readonly credentials: readonly CredentialState[];
   readonly nodes: Readonly<Record<'EXPIRING' | 'EXPIRED', number>>;
   readonly enrolmentClosure: EnrolmentClosure | undefined;
+  /** The numbers of this member's nodes that differ from a restored store. */
+  readonly differences?: Readonly<Record<'unbound' | 'newer' | 'notSeen', number>>;
   readonly sightings: Pick<Sightings, 'disconnectedReason' | 'statuses'>;
   readonly eventLog: Pick<EventStore, 'status'>;
   readonly records: Pick<NodeRecords, 'storeError'>;
@@ -71,10 +73,6 @@ const maxSecretProblems = 10;
 const maxOperatorProblems = 10;
 /** The certificates that `slipway init` creates. */
 const siteOwnNames = ['operator', 'viewer'];
-const applyBeforeOpening = {
-  advice:
-    'Check the bindings, repeat any lost revocations and changes of secrets, publish the latest profiles with `slipway apply`, then run `slipway identity open`.',
-};
 
 /** A new site's first steps are not faults. The problem of a store that proves to be lost escalates, and is announced again. */
 const firstStep = { severity: 'WARNING' } as const;
@@ -103,6 +101,7 @@ export function findProblems(sources: ProblemSources, now: number): FoundProblem
     ...operatorProblems(sources, now),
     ...nodeProblems(sources),
     ...enrolmentProblems(sources),
+    ...restoreProblems(sources),
     ...provisioningProblems(sources),
     ...problem('BACKUP_OVERDUE', 'store', sources.backups?.whyOverdue),
     ...secretProblems(sources),
@@ -232,13 +231,37 @@ function nodeProblems({ nodes: { EXPIRED, EXPIRING }, membership }: ProblemSourc
   ];
 }
 
-function enrolmentProblems({ enrolmentClosure: closure, profiles }: ProblemSources): FoundProblem[] {
+function enrolmentProblems({ enrolmentClosure: closure }: ProblemSources): FoundProblem[] {
   if (closure === undefined) return [];
-  const afterRestore = profiles?.status.publication?.isRestored ? applyBeforeOpening : {};
   return problem('ENROLMENT_CLOSED', 'enrolment', enrolmentClosures[closure], {
-    ...(isEmptyStore(closure) ? asAdvice(emptyStoreAdvice[closure]) : afterRestore),
+    ...(isEmptyStore(closure) && asAdvice(emptyStoreAdvice[closure])),
     ...(closure === 'NEW' && firstStep),
   });
+}
+
+/** A closed store is itself a problem, which covers the nodes that it lacks or has not heard from. */
+function restoreProblems({ differences, enrolmentClosure, membership }: ProblemSources): FoundProblem[] {
+  const { unbound = 0, newer = 0, notSeen = 0 } = differences ?? {};
+  const owner = membership ? ` of member ${membership.self.name}` : '';
+  const about = (kind: ProblemKind, affected: number, start: string, end: string) =>
+    problem(kind, 'store', affected > 0 && `${start} ${count(affected, 'node')}${owner}${end}`, { affected });
+  const content = about(
+    'CONTENT_UNKNOWN',
+    newer,
+    'the store has lost the content of',
+    ', which rollouts leave alone',
+  );
+  if (enrolmentClosure !== undefined) return content;
+  return [
+    ...about('NODES_UNKNOWN', unbound, 'renewals have stopped for', ' that the store has lost'),
+    ...content,
+    ...about(
+      'NOT_SEEN_SINCE_RESTORE',
+      notSeen,
+      'no check-in has come from',
+      ' since a restore or a failover',
+    ),
+  ];
 }
 
 function provisioningProblems(sources: ProblemSources): FoundProblem[] {

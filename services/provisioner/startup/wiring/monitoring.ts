@@ -59,6 +59,11 @@ export function createStatus(
         credentials: credentials(),
         nodes: nodeMetrics.alarms(),
         enrolmentClosure: nodeKeys.enrolmentSwitch.closure,
+        differences: {
+          unbound: nodeKeys.unknownNodes.names.length,
+          newer: nodeMetrics.count('CONTENT_UNKNOWN'),
+          notSeen: nodeMetrics.count('NOT_SEEN_SINCE_RESTORE'),
+        },
       },
       clock.now(),
     );

@@ -99,6 +99,7 @@ export function createBindingWork(
     bindings,
     enrolmentSwitch,
     keyRefusals,
+    unknownNodes: nodeKeys.unknownNodes,
     refusals,
     publisher,
     adoption,

@@ -54,6 +54,7 @@ export function createUpdater(
     ...runs.runner,
     deliveries: runs.deliveries,
     mayBegin: (id, identity) => rollouts.mayBegin(id, identity, base.logId()),
+    namesNodes: async (id) => (await rollouts.get(id))?.isNamed === true,
     recheckHelper: (record, fingerprint) =>
       recheckHelper(planner.evaluator, runtime.clock, record, fingerprint),
     isEnrolmentOpen: () => nodeKeys.enrolmentSwitch.allows(),
@@ -130,7 +131,7 @@ export function createContentResults(base: Base, later: Later): ContentResults {
 
 export function createRolloutSite(
   base: Base,
-  { dial, tunnels, timeouts }: Network,
+  { dial, tunnels, timeouts, nodeKeys }: Network,
   planner: Planner,
   results: ContentResults,
   later: Later,
@@ -150,6 +151,7 @@ export function createRolloutSite(
     presence: new PresenceProbe({ ...runtime, ...timeouts, dial, tunnels }),
     evaluator: planner.evaluator,
     storeId: base.logId,
+    isStoreRestored: () => nodeKeys.enrolmentSwitch.isRestored(),
     catchUpMs: config.update_catch_up,
     events: runtime.events,
     clock: runtime.clock,

@@ -5,6 +5,7 @@ import { type Credential, credentialId } from '../../../../shared/model/installa
 import { firstExpiry } from '../../model/compat/older-agents.js';
 import { type DeliveryMatch, installedCertificates } from '../../model/delivery-match.js';
 import { installedRun, type NodeRecord, type RecordedInstallation } from '../../model/node-record.js';
+import { isUnknownContent } from '../../model/unknown-content.js';
 import type { Change } from './record-change.js';
 
 export function installed(
@@ -30,6 +31,7 @@ export function installed(
       credentials,
       source,
       ...(runsOtherAgent && { runsOtherAgent }),
+      ...(isUnknownContent(match, record) && { isUnknown: true }),
     },
     ...(before?.configurationId !== configurationId && { assessment: undefined, waitingRenewals: undefined }),
     updatedBy: runId === confirmed?.runId ? undefined : runId,

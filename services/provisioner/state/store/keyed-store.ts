@@ -36,6 +36,7 @@ export type SiteKey =
   | 'pruned-tokens'
   | 'restore'
   | 'revisions'
+  | 'unknown-nodes'
   | 'write-probe';
 
 type KeyIn<Space> = Space extends typeof siteSpace ? SiteKey : string;

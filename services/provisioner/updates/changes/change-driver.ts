@@ -17,6 +17,7 @@ import { SelectionError } from '../../monitoring/selection/selector.js';
 import { isActive, type Rollout } from '../rollouts/rollout.js';
 import { draining, failureStop } from '../rollouts/transitions.js';
 import { decideUndo, whyNotFailed } from './automatic-undo.js';
+import { AwaitedCheckIns } from './awaited-check-ins.js';
 import type { Change, Machines } from './change.js';
 import { hasPublished, ownResult, publishedBy, readChanges } from './change-history.js';
 import type { ChangeContext } from './context.js';
@@ -48,6 +49,8 @@ export class ChangeDriver {
   readonly #id: string;
   #isAnnounced = false;
   #machines: WaitingMachines | undefined;
+  /** Set if a selection had nodes to wait for. The nodes are selected again afterwards. */
+  #checkIns: AwaitedCheckIns | undefined;
   /** Monotonic milliseconds. */
   #refusedAt: number | undefined;
 
@@ -91,6 +94,7 @@ export class ChangeDriver {
         await this.#save((it) => ({ ...it, phase: 'SELECTING' }));
         return true;
       case 'SELECTING':
+        if (await this.#checkIns?.isWaiting(change)) return false;
         await (rollout === undefined ? this.#startRollout(change) : this.#beginRolling(rollout));
         return true;
       default: {
@@ -188,7 +192,11 @@ export class ChangeDriver {
     try {
       refuseIfStopped(change);
       await this.#markWithdrawn(change);
-      const { request, ...summary } = await selectNodes(this.#context, change);
+      const { request, notSeen, ...summary } = await selectNodes(this.#context, change);
+      if (notSeen.length > 0 && this.#checkIns === undefined) {
+        this.#checkIns = new AwaitedCheckIns(rolloutSite, notSeen);
+        if (await rolloutSite.isStoreRestored()) return;
+      }
       const rollout = request && v7();
       const machines = awaitedMachines((await store.machinesOf(change)).size, rolloutSite.clock.now());
       const phase = request === undefined ? 'ROLLING' : 'SELECTING';

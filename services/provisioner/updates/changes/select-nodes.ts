@@ -15,6 +15,8 @@ import { Scope } from './scope.js';
 export interface Selection extends Pick<Change, 'paths' | 'leftOut' | 'outOfScope' | 'plannedRevision'> {
   /** Undefined if no node needs an update. */
   readonly request: RolloutRequest | undefined;
+  /** The selected nodes that have not checked in since a restore or a failover. */
+  readonly notSeen: readonly string[];
 }
 
 const maxCountedPaths = 10_000;
@@ -27,6 +29,7 @@ export async function selectNodes(context: ChangeContext, change: Change): Promi
   await nodes.beginSnapshot();
   const scope = new Scope(await store.scopeOf(change), nodes, profiles.current.data);
   const selected = { identities: [] as string[], fingerprints: [] as string[], profiles: [] as string[] };
+  const notSeen: string[] = [];
   const paths = new Set<string>();
   const leftOut = noneLeftOut();
   let outOfScope = 0;
@@ -43,12 +46,13 @@ export async function selectNodes(context: ChangeContext, change: Change): Promi
       // A forced update uses the node's current facts, even if the plan had older ones.
       selected.fingerprints.push(force ? asEstimate(fingerprint) : fingerprint);
       selected.profiles.push(node.profile ?? '');
+      if (node.notSeenSinceRestore) notSeen.push(node.identity);
       const changed = node.stage === undefined ? changedPaths(node) : [];
       for (const path of changed) if (paths.size < maxCountedPaths) paths.add(path);
     }
   }
   const { length } = selected.identities;
-  const summary = { paths: excerptOf(paths), leftOut, outOfScope, plannedRevision: revision };
+  const summary = { paths: excerptOf(paths), leftOut, outOfScope, plannedRevision: revision, notSeen };
   if (length === 0) return { ...summary, request: undefined };
   const pace = {
     batchSize: batchPercent > 0 ? nodesAtOnce({ percent: batchPercent }, length) : batchSize,

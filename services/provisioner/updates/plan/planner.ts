@@ -11,6 +11,7 @@ import {
 import type { NodeKeysMode } from '../../model/binding.js';
 import { isUpToDate, type NodeRecord, type RecordOf } from '../../model/node-record.js';
 import type { NodeSelection } from '../../model/node-selection.js';
+import { isNotSeenSinceRestore } from '../../model/restored.js';
 import { hasServiceFinding } from '../../model/service-problems.js';
 import type { SiteWatch } from '../../monitoring/diagnosis/site-watch.js';
 import type { Completeness, NodeSelector } from '../../monitoring/selection/selector.js';
@@ -65,6 +66,8 @@ export interface PlannerOptions extends EvaluatorOptions, Pick<FirstConfiguratio
   readonly candidate?: PlannedCandidate | undefined;
   readonly peers?: PlanPeers | undefined;
   readonly recordOf?: RecordOf;
+  /** Returns the event log's ID while the store is restored and not yet opened. @throws the store's error */
+  readonly restoredLogId?: () => Promise<string | undefined>;
   readonly clock: Clock;
 }
 
@@ -232,6 +235,7 @@ export class Planner {
     };
     const mayReuseAssessments = reuseAssessments && !force;
     const basis = mayReuseAssessments ? await this.#options.basis?.current() : undefined;
+    const restoredLogId = change && (await this.#options.restoredLogId?.());
     const endsAt = clock.monotonic() + Math.min(maxShareMs, timeoutMs * timeoutFractions.share);
 
     const nodes: NodePlan[] = [];
@@ -248,7 +252,7 @@ export class Planner {
 
       const planContext = { ...context, now: clock.now() };
       const plan = change
-        ? this.#changeEntry(record, verdict, planContext, change)
+        ? this.#changeEntry(record, verdict, { ...planContext, restoredLogId }, change)
         : nodePlanOf(record, verdict, planContext);
       nodes.push(plan);
       bytes += sizeOf(plan);
@@ -262,7 +266,7 @@ export class Planner {
   #changeEntry(
     record: NodeRecord,
     verdict: Verdict,
-    context: PlanContext,
+    context: PlanContext & { readonly restoredLogId: string | undefined },
     detail: PlanFlags['change'],
   ): NodePlan {
     const { state, update, assessment, installation } = record;
@@ -282,6 +286,11 @@ export class Planner {
     const mayChange = update?.state === 'PENDING' && update.revision !== this.#revision;
     if (verdict.result === 'UNCHANGED' && mayChange)
       return nodePlanOf(record, { ...verdict, ...unknown('NODE_BUSY') }, context);
+    // Only its check-in can show that the node is really unchanged, so the change waits for that.
+    const isAwaited =
+      context.restoredLogId !== undefined && isNotSeenSinceRestore(record, context.restoredLogId);
+    if (verdict.result === 'UNCHANGED' && isAwaited)
+      return { ...nodePlanOf(record, verdict, context), leftOutReason: undefined };
     const isUnaffected =
       verdict.result === 'UNCHANGED' && verdict.previousProfile === undefined && isUpToDate(assessment);
     if (detail === 'BRIEF' && isUnaffected && !verdict.unfrozen && !context.force && !needsAttention)

@@ -26,6 +26,7 @@ import {
   type NodeRecord,
   type RecordedUpdate,
 } from '../../model/node-record.js';
+import { hasUnknownContent } from '../../model/unknown-content.js';
 import {
   type Authorities,
   changedPaths,
@@ -80,6 +81,8 @@ export type NodePlan = Verdict & {
   readonly advice: string;
   readonly findings: readonly Finding[];
   readonly repeatsFailure: boolean;
+  readonly notSeenSinceRestore?: true | undefined;
+  readonly contentUnknown?: true | undefined;
   /** Other machines on which the content of the node's profile has failed. */
   readonly failedOn?: readonly string[] | undefined;
   /** For a machine that is not confirmed: the reason with which its content has failed, if it has. */
@@ -242,13 +245,21 @@ export function nodePlanOf(record: NodeRecord, compared: Verdict, context: PlanC
     compared.supersedes === undefined && compared.result !== 'UNCHANGED' && !compared.isFrozen;
   const mayRepeatOthers = compared.result === 'CHANGED' && !compared.hasNewContent;
   const failed = mayRepeatOthers ? diagnosis.failedProfiles?.get(compared.profile ?? '') : undefined;
+  const notSeenSinceRestore = diagnosis.findings.some(({ code }) => code === 'NOT_SEEN_SINCE_RESTORE');
+  const contentUnknown = hasUnknownContent(record);
+  const isOnlyUnknown = contentUnknown && verdict.result === 'UNKNOWN';
+  const advice = isOnlyUnknown
+    ? causes.CONTENT_UNKNOWN.remedy
+    : adviceOf(verdict, modifiedCount, diagnosis.traits);
   return {
     identity: record.identity,
     ...verdict,
+    ...(notSeenSinceRestore && { notSeenSinceRestore }),
+    ...(contentUnknown && { contentUnknown }),
     ...modifiedFields,
     ...cloneField,
     leftOutReason: whyLeftOut({ ...verdict, modifiedCount }, context),
-    advice: renderAdvice(adviceOf(verdict, modifiedCount, diagnosis.traits), {
+    advice: renderAdvice(advice, {
       ...circumstancesOf(diagnosis.traits, record),
       ...(verdict.profile && { source: 'PROFILE' }),
     }),

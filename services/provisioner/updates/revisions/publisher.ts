@@ -95,7 +95,7 @@ export class Publisher {
     const where = memberName === undefined ? 'the site' : `member ${memberName}`;
     const rollouts = id === currentId ? { outdated: [], unchecked: [] } : await candidate.affectedRollouts();
     const warnings = [
-      ...(await this.#restoreWarnings(history)),
+      ...(await this.#restoreWarnings()),
       ...loaded.warnings,
       ...loaded.problems.map(({ name, message }) => `the secret ${name} is missing on ${where}: ${message}`),
       ...rollouts.unchecked.map(
@@ -187,10 +187,9 @@ export class Publisher {
   }
 
   /** Warns that restored secrets can be old, because another admin may have run the restore. */
-  async #restoreWarnings(history: History): Promise<string[]> {
-    // A new site's empty history names no log, as a restored one does.
-    if (history.publications.length === 0) return [];
-    if (!this.#isRestored(history) || (await this.#options.secrets.read()).values.length === 0) return [];
+  async #restoreWarnings(): Promise<string[]> {
+    const { rolloutSite, secrets } = this.#options;
+    if (!(await rolloutSite.isStoreRestored()) || (await secrets.read()).values.length === 0) return [];
     return [
       'the store was restored, so its secrets can have old values, which nodes then receive; first repeat any later "slipway secret set" or "slipway secret delete"',
     ];

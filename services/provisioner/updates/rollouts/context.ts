@@ -34,6 +34,8 @@ export interface RolloutSite extends Pick<Runtime, 'clock' | 'events'> {
   noteFailure?(identity: string, runId: string): Promise<void>;
   /** Returns the event log's ID, which changes if the store is restored. */
   storeId(): string;
+  /** Returns true from a restore or a failover until a person opens the site. @throws the store's error */
+  isStoreRestored(): Promise<boolean>;
   /** The setting `update_catch_up`. */
   readonly catchUpMs: number;
 }

@@ -16,6 +16,7 @@ import { lookaheadSize, minLookahead } from './lookahead-size.js';
 import { awaitsFirstConfiguration } from './new-machines.js';
 import { canBeAbsent } from './operations.js';
 import type { UpcomingNode } from './other-updates.js';
+import { whyLeftAlone } from './restored-nodes.js';
 import { type Rollout, untouchedPositions } from './rollout.js';
 import { profileOf, type Slots } from './slots.js';
 import type { PlacedNode, SelectedNode } from './transitions.js';
@@ -79,7 +80,7 @@ export class Lookahead {
       .sort((a, b) => a.dueAt - b.dueAt)
       .slice(0, maxProbesAtOnce);
     await this.#readRecords(due.filter(needsRecord));
-    const probing = this.#probe(rollout, due);
+    const probing = this.#probe(rollout, await this.#needingProbe(rollout, due));
     if (rollout.open.length === 0 && added > 0) await waitAtMost(clock, firstProbeWaitMs, probing);
   }
 
@@ -214,6 +215,18 @@ export class Lookahead {
       candidate.profile = profileOf(candidate.plannedProfile, candidate.record);
       candidate.isDialled = candidate.record !== undefined && !isCallHome(candidate.record.address);
     }
+  }
+
+  /** Makes the nodes that will get no request ready at once, and returns the others. */
+  async #needingProbe(rollout: Rollout, due: readonly Candidate[]): Promise<Candidate[]> {
+    const others: Candidate[] = [];
+    for (const candidate of due) {
+      if (await whyLeftAlone(this.#site, rollout, candidate.record)) {
+        candidate.state = 'CONNECTED';
+        candidate.dueAt = Number.POSITIVE_INFINITY;
+      } else others.push(candidate);
+    }
+    return others;
   }
 
   #probe(rollout: Rollout, due: readonly Candidate[]): Promise<void> {

@@ -46,6 +46,8 @@ export const rolloutSchema = z.object({
   force: z.boolean(),
   revision: text,
   allowRemoval: z.boolean().optional(),
+  /** True if an operator has named each node, so that the rollout may replace unknown content. */
+  isNamed: z.boolean().optional(),
   /** True if each page of the selection has a page of fingerprints. */
   hasFingerprints: z.boolean().optional(),
   /** True if each page of the selection has a page of profiles. */

@@ -25,7 +25,15 @@ import { stopping } from './transitions.js';
 export interface RolloutRequest
   extends Pick<
     Rollout,
-    'operation' | 'batchSize' | 'maxFailures' | 'waitMs' | 'force' | 'revision' | 'allowRemoval' | 'change'
+    | 'operation'
+    | 'batchSize'
+    | 'maxFailures'
+    | 'waitMs'
+    | 'force'
+    | 'revision'
+    | 'allowRemoval'
+    | 'isNamed'
+    | 'change'
   > {
   /** A UUIDv7 that no rollout has. By default a new one is generated. */
   readonly id?: string;

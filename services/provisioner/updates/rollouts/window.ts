@@ -13,6 +13,7 @@ import type { Refusal, RolloutContext } from './context.js';
 import { classifyRefusal, type Ending, endingOf, withServiceFinding } from './endings.js';
 import { baselineOf, downloadReportedAt, failed, frozenResult, operations, skipped } from './operations.js';
 import { checkProfiles } from './planned.js';
+import { whyAwaited, whyLeftAlone } from './restored-nodes.js';
 import { type Claim, holdsClaim, type NodeResult, profilesChanged, type Rollout } from './rollout.js';
 import type { StoredClaim } from './rollout-store.js';
 import { readNodes } from './selected-nodes.js';
@@ -290,6 +291,10 @@ export class Window {
     const checked = context.revision();
     const content = await checkProfiles(context, rollout, fingerprint, record);
     if (content === 'FROZEN') return this.#conclude(task, { kind: 'RESULT', result: frozenResult }, record);
+    const leftAlone = state === 'UNSENT' ? await whyLeftAlone(context, rollout, record) : undefined;
+    if (leftAlone) return this.#end(task, endingOf(failed(leftAlone.reason, leftAlone.message)));
+    const awaited = state === 'UNSENT' ? whyAwaited(context, rollout, record) : undefined;
+    if (awaited) return this.#refused(task, awaited, record);
     if (content === 'UNCERTAIN') return this.#end(task, uncertain);
     if (content === 'EDITED') return this.#end(task, { kind: 'UNTOUCHED', stop: profilesChanged });
     const revision = content === 'UNCHECKED' ? rollout.revision : checked;

@@ -19,6 +19,7 @@ import {
 import type { HelperReply } from '../../model/helper.js';
 import type { UpdateFailureReason } from '../../model/outcome.js';
 import { profileLoss, removedCertificates } from '../../model/removals.js';
+import { isUnknownContent, unknownContentFailure } from '../../model/unknown-content.js';
 import { isUnchanged, keptCertificates } from '../../model/update-changes.js';
 import {
   endUpdate,
@@ -34,6 +35,8 @@ export async function askForUpdate(run: UpdateRun): Promise<UpdateStepResult> {
   const { record, allowRemoval } = run.update;
   const match = await orDeferral(matchInstalled(run));
   if ('outcome' in match) return match;
+  const guarded = await orDeferral(checkUnknownContent(run, match));
+  if (guarded !== undefined) return guarded;
   const loss = allowRemoval ? undefined : profileLoss(match, record, run.profilesRevision() !== undefined);
   if (run.cancellation.end !== undefined) return { kind: 'ENDED', outcome: run.cancellation.end };
   const asked = await askHelper(run, loss !== undefined);
@@ -46,6 +49,18 @@ export async function askForUpdate(run: UpdateRun): Promise<UpdateStepResult> {
   const noted = await noteRefusal(run, asked);
   if (outcomeOf(noted) !== undefined) return noted;
   return await orDeferral(compare(run, match, reply));
+}
+
+/** The node's own answer decides, because its record can predate a restore. @throws the store's error */
+async function checkUnknownContent(
+  run: UpdateRun,
+  match: DeliveryMatch,
+): Promise<UpdateStepResult | undefined> {
+  const { record, rollout } = run.update;
+  if (!isUnknownContent(match, record)) return undefined;
+  // A request outside a rollout always names its node.
+  if (!rollout || (await run.namesNodes(rollout))) return undefined;
+  return endUpdate({ kind: 'DECLINED', ...unknownContentFailure(record.identity) });
 }
 
 /** @throws the store's error */

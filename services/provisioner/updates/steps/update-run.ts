@@ -33,6 +33,8 @@ export interface UpdateDependencies {
   readonly deliveries: Deliveries;
   /** Returns true if the rollout still runs, and the node is still in progress in it. */
   mayBegin(rollout: string, identity: Identity): Promise<boolean>;
+  /** Returns true if an operator has named each node of the rollout. */
+  namesNodes(rollout: string): Promise<boolean>;
   /** Compares the helper's current dry runs with the plan. */
   recheckHelper(record: NodeRecord, fingerprint: Fingerprint): Promise<Comparison>;
   /** Reads the store, because a process that has just started may not know yet. */

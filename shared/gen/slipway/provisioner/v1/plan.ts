@@ -135,6 +135,15 @@ export interface NodePlan {
   failedOn: string[];
   /** The names of the secrets that the node's templates use. If they cannot be rendered: all that its profile lists. */
   secrets: string[];
+  /**
+   * True if the node has not checked in since a restore or a failover, so that the plan rests on its restored record.
+   * Until the site is opened, the plan of a change selects such a node even if it is unchanged, and the change waits for it.
+   */
+  notSeenSinceRestore?:
+    | boolean
+    | undefined;
+  /** True if the node's content is newer than the store. Only an update that names the node replaces it. */
+  contentUnknown?: boolean | undefined;
 }
 
 /**
@@ -274,6 +283,8 @@ function createBaseNodePlan(): NodePlan {
     unfrozen: false,
     failedOn: [],
     secrets: [],
+    notSeenSinceRestore: undefined,
+    contentUnknown: undefined,
   };
 }
 
@@ -350,6 +361,12 @@ export const NodePlan: MessageFns<NodePlan> = {
     }
     for (const v of message.secrets ?? []) {
       writer.uint32(194).string(v!);
+    }
+    if (message.notSeenSinceRestore !== undefined) {
+      writer.uint32(200).bool(message.notSeenSinceRestore);
+    }
+    if (message.contentUnknown !== undefined) {
+      writer.uint32(208).bool(message.contentUnknown);
     }
     return writer;
   },
@@ -559,6 +576,22 @@ export const NodePlan: MessageFns<NodePlan> = {
             message.secrets.push(reader.string());
             continue;
           }
+          case 25: {
+            if (tag !== 200) {
+              break;
+            }
+
+            message.notSeenSinceRestore = reader.bool();
+            continue;
+          }
+          case 26: {
+            if (tag !== 208) {
+              break;
+            }
+
+            message.contentUnknown = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -604,6 +637,8 @@ export const NodePlan: MessageFns<NodePlan> = {
     message.unfrozen = object.unfrozen ?? false;
     message.failedOn = object.failedOn?.map((e) => e) || [];
     message.secrets = object.secrets?.map((e) => e) || [];
+    message.notSeenSinceRestore = object.notSeenSinceRestore ?? undefined;
+    message.contentUnknown = object.contentUnknown ?? undefined;
     return message;
   },
 };

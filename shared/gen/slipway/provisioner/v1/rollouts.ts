@@ -260,7 +260,7 @@ export interface RolloutNode {
   /**
    * The reason of the request's error, of the record or of the update, or else TIMEOUT, NODE_BUSY, UNCHANGED,
    * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT, SUPERSEDED, NAME_GONE, FROZEN, SERVICE_NOT_STOPPED,
-   * SERVICE_UNVERIFIED or SERVICE_UNREPAIRED. It can be empty.
+   * SERVICE_UNVERIFIED, SERVICE_UNREPAIRED, CONTENT_UNKNOWN or NOT_SEEN_SINCE_RESTORE. It can be empty.
    */
   reason: string;
   /** A human-readable message of at most 1,024 bytes. */
@@ -303,7 +303,15 @@ export interface StartRolloutRequest {
     | boolean
     | undefined;
   /** Passed to UpdateNode. */
-  allowRemoval?: boolean | undefined;
+  allowRemoval?:
+    | boolean
+    | undefined;
+  /**
+   * For UPDATE and REPROVISION: true if a person has named each node. Otherwise, a node whose content is newer than the
+   * store keeps it, and fails with CONTENT_UNKNOWN. If it is not set, an update of one node counts as named, provided
+   * that it is not forced, and has `follow_facts` or no fingerprint.
+   */
+  named?: boolean | undefined;
 }
 
 /** The response of StartRollout. */
@@ -1166,6 +1174,7 @@ function createBaseStartRolloutRequest(): StartRolloutRequest {
     fingerprints: [],
     followFacts: undefined,
     allowRemoval: undefined,
+    named: undefined,
   };
 }
 
@@ -1200,6 +1209,9 @@ export const StartRolloutRequest: MessageFns<StartRolloutRequest> = {
     }
     if (message.allowRemoval !== undefined) {
       writer.uint32(80).bool(message.allowRemoval);
+    }
+    if (message.named !== undefined) {
+      writer.uint32(88).bool(message.named);
     }
     return writer;
   },
@@ -1297,6 +1309,14 @@ export const StartRolloutRequest: MessageFns<StartRolloutRequest> = {
             message.allowRemoval = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.named = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1324,6 +1344,7 @@ export const StartRolloutRequest: MessageFns<StartRolloutRequest> = {
     message.fingerprints = object.fingerprints?.map((e) => e) || [];
     message.followFacts = object.followFacts ?? undefined;
     message.allowRemoval = object.allowRemoval ?? undefined;
+    message.named = object.named ?? undefined;
     return message;
   },
 };

@@ -118,6 +118,15 @@ export interface NodePlan {
   failedOn: string[];
   /** The names of the secrets that the node's templates use. If they cannot be rendered: all that its profile lists. */
   secrets: string[];
+  /**
+   * True if the node has not checked in since a restore or a failover, so that the plan rests on its restored record.
+   * Until the site is opened, the plan of a change selects such a node even if it is unchanged, and the change waits for it.
+   */
+  notSeenSinceRestore?:
+    | boolean
+    | undefined;
+  /** True if the node's content is newer than the store. Only an update that names the node replaces it. */
+  contentUnknown?: boolean | undefined;
 }
 
 /**

@@ -242,7 +242,7 @@ export interface RolloutNode {
   /**
    * The reason of the request's error, of the record or of the update, or else TIMEOUT, NODE_BUSY, UNCHANGED,
    * RESTARTED_UNCONFIGURED, DEFERRED, SHUT_DOWN, ABSENT, SUPERSEDED, NAME_GONE, FROZEN, SERVICE_NOT_STOPPED,
-   * SERVICE_UNVERIFIED or SERVICE_UNREPAIRED. It can be empty.
+   * SERVICE_UNVERIFIED, SERVICE_UNREPAIRED, CONTENT_UNKNOWN or NOT_SEEN_SINCE_RESTORE. It can be empty.
    */
   reason: string;
   /** A human-readable message of at most 1,024 bytes. */
@@ -285,7 +285,15 @@ export interface StartRolloutRequest {
     | boolean
     | undefined;
   /** Passed to UpdateNode. */
-  allowRemoval?: boolean | undefined;
+  allowRemoval?:
+    | boolean
+    | undefined;
+  /**
+   * For UPDATE and REPROVISION: true if a person has named each node. Otherwise, a node whose content is newer than the
+   * store keeps it, and fails with CONTENT_UNKNOWN. If it is not set, an update of one node counts as named, provided
+   * that it is not forced, and has `follow_facts` or no fingerprint.
+   */
+  named?: boolean | undefined;
 }
 
 /** The response of StartRollout. */

@@ -1,0 +1,95 @@
+// The command `slipway identity open`.
+
+import { OpenEnrolmentResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import {
+  type GetStatusResponse,
+  ProvisionerServiceService,
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { isOfEnrolledNode } from '../../../shared/model/empty-store.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { count } from '../../../shared/text.js';
+import { confirm } from '../../confirm.js';
+import { comparesNodes } from '../../connection/compat/older-restore.js';
+import { withIdentities } from '../../connection/connect.js';
+import { commandsFor } from '../../connection/options.js';
+import { labelSite } from '../../connection/site-label.js';
+import { waitForProvisioner } from '../../connection/wait.js';
+import { printJson } from '../../presentation/json/print.js';
+import { textOutput } from '../../rollout/follow.js';
+import type { Terminal } from '../../terminal.js';
+import { findDifferences } from './differences.js';
+import { type IdentityConnection, type IdentityOptions, listPending } from './list.js';
+import { restoreReport } from './restore-report.js';
+
+interface OpenOptions extends IdentityOptions {
+  readonly keepRevision?: true;
+  readonly wait?: true;
+}
+
+/** The problems that remain of a restore once the site is open. */
+const differenceKinds = ['NODES_UNKNOWN', 'CONTENT_UNKNOWN', 'NOT_SEEN_SINCE_RESTORE'];
+
+export async function open(options: OpenOptions, terminal: Terminal): Promise<void> {
+  if (options.wait) await waitForProvisioner(options, terminal);
+  const response = await withIdentities(options, terminal, async (connection) => {
+    const status = await connection.call(ProvisionerServiceService.getStatus, {});
+    const needsDecision = status.nodeKeys?.storeIsNew
+      ? await warnIfStoreIsLost(connection, status, terminal)
+      : await reportRestore(connection, status, options, terminal);
+    if (needsDecision && terminal.ask !== undefined && !options.yes)
+      await confirm({ action: 'open enrolment', site: labelSite(status.site, connection) }, terminal);
+    // The report replaces the provisioner's demand for a publication, unless that is all that protects the nodes.
+    const keepRevision = options.keepRevision ?? comparesNodes(status);
+    return await connection.call(connection.client.openEnrolment, { keepRevision });
+  });
+  if (options.json)
+    await printJson(
+      'slipway.provisioner.v1.OpenEnrolmentResponse',
+      OpenEnrolmentResponse,
+      response,
+      terminal,
+    );
+  else terminal.out(response.wasClosed ? 'Enrolment is open.\n' : 'Enrolment was already open.\n');
+}
+
+/** Prints what differs from a restored store. Returns true if the site has yet to be opened. */
+async function reportRestore(
+  connection: IdentityConnection,
+  status: GetStatusResponse,
+  options: OpenOptions,
+  terminal: Terminal,
+): Promise<boolean> {
+  const { nodeKeys, profiles, siteProblems } = status;
+  const isClosed = nodeKeys?.enrolmentClosed === true;
+  if (!isClosed && !siteProblems?.problems.some(({ kind }) => differenceKinds.includes(kind))) return false;
+  const differences = await findDifferences(connection, comparesNodes(status), terminal);
+  const site = {
+    isClosed,
+    isPublishing: profiles?.publication !== undefined,
+    needsApply: profiles?.publication?.isRestored === true && !options.keepRevision,
+  };
+  const { write, view } = textOutput(terminal, options.json === true);
+  write(restoreReport(differences, site, commandsFor(options), view));
+  return isClosed;
+}
+
+/** A node that is enrolled shows that a new store replaces a lost one. Returns true if it does. */
+async function warnIfStoreIsLost(
+  connection: IdentityConnection,
+  { nodeKeys }: GetStatusResponse,
+  terminal: Terminal,
+): Promise<boolean> {
+  // The status lags behind discovery's refusals by a few seconds, and an older provisioner's lacks storeIsLost.
+  const { machines } = await listPending(connection, terminal);
+  const enrolled = machines.filter(({ refusal }) => refusal !== undefined && isOfEnrolledNode(refusal));
+  if (!nodeKeys?.storeIsLost && enrolled.length === 0) return false;
+  const example = enrolled[0]?.refusal?.identity;
+  const missing = example
+    ? `${count(enrolled.length, 'enrolled node')}, such as ${printable(example)}`
+    : 'enrolled nodes';
+  terminal.err(
+    `warning: the store is lost: it lacks ${missing}.\n` +
+      'Once it is open, any machine with a valid token can take a name that you have not approved. To keep the names, run "slipway restore" instead.\n',
+  );
+  return true;
+}
