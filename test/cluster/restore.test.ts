@@ -90,7 +90,18 @@ async function renewAfterRestore({ expect, onTestFinished }: TestContext, mode: 
   await Promise.all([updated.becomes('UNKNOWN'), ...others.map((node) => node.becomes('OUTDATED'))]);
   await expect.poll(() => updated.plan()).toMatchObject({ result: 'UNKNOWN', reason: 'NO_DELIVERY' });
 
-  await site.run('update', '--all', '--yes');
+  expect(await site.cli('update', '--all', '--yes')).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/updated\.test failed: CONTENT_UNKNOWN/),
+  });
+  expect(nodes.map((node) => node.read('motd'))).toEqual([
+    'released',
+    'unreleased',
+    'unreleased',
+    'unreleased',
+  ]);
+  expect(await site.run('identity', 'open')).toContain('slipway update updated.test\n');
+  await updated.update();
   for (const node of nodes) {
     await node.becomes('CURRENT');
     expect(node.read('motd')).toBe('unreleased');

@@ -404,7 +404,7 @@ test('the switch changes no node in either direction, and nodes renew without a 
   expect([site.helperCalls('n1.test'), (await site.events('NODE_CONFIRMED')).length]).toEqual([[], 1]);
 });
 
-test('a restore brings the history back, and asks for apply before the site opens', {
+test('a restore brings the history back, and only an update by name replaces newer content', {
   tags: 'extended',
   timeout,
 }, async () => {
@@ -422,20 +422,31 @@ test('a restore brings the history back, and asks for apply before the site open
     await site.provisioner.end('SIGTERM');
     await site.discovery.end('SIGTERM');
     const restored = await slipway(['restore', backup, site.directory, '--force']);
-    expect(restored).toMatchObject({ code: 0, out: expect.stringContaining('"slipway apply"') });
+    expect(restored).toMatchObject({ code: 0, out: expect.stringContaining('slipway identity open') });
     await site.startDiscovery();
     await site.startProvisioner();
   };
   await restore();
   expect(await admin.history()).toEqual([first]);
-  expect(await site.run('status')).toContain('slipway apply');
+  expect(await site.run('status')).toContain('slipway identity open');
   await expect(site.client.openEnrolment()).rejects.toMatchObject({ reason: 'APPLY_REQUIRED' });
   await eventually(
     'a check-in',
     async () => (await site.record('n1.test'))?.installation?.condition === 'UNKNOWN',
   );
-  expect(await admin.apply()).toMatchObject({ code: 0, revision: second, published: true });
+  const declinedOpen = await admin.cli(['identity', 'open'], { answer: async () => 'n' });
+  expect(declinedOpen).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/token revoke.*slipway apply.*slipway update n1\.test/s),
+  });
+  expect(await admin.apply()).toMatchObject({
+    code: 1,
+    revision: second,
+    published: true,
+    results: [{ identity: 'n1.test', reason: 'CONTENT_UNKNOWN' }],
+  });
   expect(await site.client.openEnrolment()).toEqual({ wasClosed: true });
+  await site.run('update', 'n1.test');
   expect(motds(machines)).toEqual(['second']);
   await becomeWell(site);
 

@@ -2,8 +2,8 @@
 
 import { defineCases, sharedScene } from '../support/e2e/findings/suite.js';
 
-/** These cases need the whole site, and reopen it with other commands than a site with files does. */
-const afterRestore = ['RENEWAL_WAITING', 'TARGET_UNCHECKED', 'NOT_SEEN_SINCE_RESTORE'];
+/** These cases need the whole site, and have other advice than on a site with files. */
+const afterRestore = ['RENEWAL_WAITING', 'CONTENT_UNKNOWN', 'TARGET_UNCHECKED', 'NOT_SEEN_SINCE_RESTORE'];
 
 // The cases run in turn, because "apply" would also update the nodes of concurrent ones.
 defineCases(

@@ -138,6 +138,13 @@ export function isSettled(binding: Binding | undefined): boolean {
   return binding !== undefined && !binding.provisional && !binding.unusedApproval;
 }
 
+/** Returns true if the site has configured the name's machine, or a person has approved it or retired the name. */
+export function isDecided(binding: Binding | undefined): boolean {
+  if (binding === undefined) return false;
+  if (binding.retired !== undefined || binding.approvedBy !== undefined) return true;
+  return !binding.provisional && binding.unconfigured === undefined;
+}
+
 export function keyMismatch({ identity, nodeKey }: Machine): KeyRefusal {
   const found = nodeKey === undefined ? 'no node key' : `another key, ${nodeKey}`;
   return {

@@ -124,6 +124,7 @@ export class SimulatedProvisioner {
   readonly records: Provisioner['records'];
   readonly updater: Provisioner['updater'];
   readonly bindingCommands: Provisioner['bindingCommands'];
+  readonly nodeKeys: Provisioner['nodeKeys'];
   readonly refusals: Provisioner['refusals']['own'];
   /** False until the records are restored. A real provisioner serves its API from then on. */
   isServing = false;
@@ -242,6 +243,7 @@ export class SimulatedProvisioner {
     this.records = this.#provisioner.records;
     this.updater = this.#provisioner.updater;
     this.bindingCommands = this.#provisioner.bindingCommands;
+    this.nodeKeys = this.#provisioner.nodeKeys;
     this.refusals = this.#provisioner.refusals.own;
   }
 

@@ -4,7 +4,7 @@ import { TtlCache } from '../../../../shared/async/ttl-cache.js';
 import { causes, findCause } from '../../../../shared/model/causes.js';
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import type { Binding } from '../../model/binding.js';
-import type { HostEvent, ProvisionedEvent } from '../../model/node-event.js';
+import type { HostEvent, ProvisionedEvent, SightedNode } from '../../model/node-event.js';
 import {
   awaitsResult,
   findRun,
@@ -30,6 +30,8 @@ export interface ReportsOptions extends Pick<Runtime, 'clock' | 'log' | 'events'
   readonly findLoggedRun: (identity: Identity, runId: RunId) => Promise<RecordedRun | undefined>;
   /** Returns true if this site created the run ID, even if the run's events were lost. */
   readonly isOwnRun: (identity: Identity, runId: RunId) => boolean;
+  /** Called if a machine has the name's key and says that it is configured, but only an approval can establish that. */
+  readonly onUnaccepted?: (node: SightedNode) => void;
   /** In a cluster, returns false while this member must emit no result for the node. */
   readonly owns: (identity: Identity) => boolean;
 }
@@ -91,12 +93,15 @@ export class Reports {
 
   /** Accepts the run that an enrolled node reports in place of the confirmed one. */
   #follow(report: Report, verdict: Verdict['kind']): void {
-    const { recordOf, owns, events } = this.#options;
+    const { recordOf, bindingOf, owns, events } = this.#options;
     const { runId, configurationDigest, isReplayed, node } = report;
     const { identity, address, bootId } = node;
     if (verdict !== 'ACCEPTED' || isReplayed || this.#options.signal.aborted || !owns(identity)) return;
-    if (this.#isEnrolled(node) && mayReplaceRun(recordOf(identity), report))
+    if (!mayReplaceRun(recordOf(identity), report)) return;
+    if (this.#isEnrolled(node))
       events.publish({ type: 'NODE_RECONFIRMED', identity, runId, address, bootId, configurationDigest });
+    else if (node.enrolled && node.nodeKey !== undefined && bindingOf(identity)?.nodeKey === node.nodeKey)
+      this.#options.onUnaccepted?.(node);
   }
 
   /** Returns false for a machine that has the name's key, but was never configured or approved. */

@@ -1,13 +1,14 @@
 // Records the machines that the provisioner refuses a name, and lists those that an approval would admit.
 
 import type { Clock } from '../../../../shared/async/clock.js';
+import { isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { parseHostPort } from '../../../../shared/net/addresses.js';
 import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
 import type { Metrics } from '../../../../shared/telemetry/metrics.js';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
 import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
-import type { Machine } from '../../model/binding.js';
+import { type Binding, isDecided, type Machine } from '../../model/binding.js';
 import { joinReasons } from '../../model/join.js';
 import { tpmReasons } from '../../model/tpm.js';
 import type { Bindings } from './bindings.js';
@@ -25,7 +26,7 @@ export interface KeyRefusalsOptions {
 
 export interface PendingMachine {
   readonly refusal: Refusal;
-  /** Empty if the name is not bound. */
+  /** Empty unless the name is bound to another key. */
   readonly boundKey: string;
   /** Why the operator must give the fingerprint; empty if the name is enough. */
   readonly needsFingerprint: string;
@@ -90,6 +91,12 @@ export class KeyRefusals {
     });
   }
 
+  /** Lists a bound machine whose first configuration the store lacks, as after the restore of an earlier backup. */
+  recordUnaccepted(machine: Machine & { readonly address: string }): void {
+    const message = 'the machine has the key of its name, but runs a configuration that is not on record';
+    this.record(machine, { reason: 'KEY_UNKNOWN', message });
+  }
+
   /** Returns a name's refusals whose token is known, newest first. Their reason is TOKEN_REVOKED if it is revoked now. */
   withToken(identity: Identity): Refusal[] {
     const { refusals } = this.#options.refusals.own.list({ identity, limit: Number.POSITIVE_INFINITY });
@@ -113,23 +120,27 @@ export class KeyRefusals {
     for (const refusal of [...withToken, ...list.refusals, ...stored]) {
       const name = refusal.identity as Identity;
       const binding = bindings.get(name);
-      // A machine that a later decision has left out is listed again when it next reports.
-      const isSettled =
-        binding !== undefined &&
-        (refusal.nodeKey === binding.nodeKey || refusal.lastAt < (binding.boundAt ?? 0));
-      if (!bindings.holds(name) || isSettled || binding?.retired !== undefined) continue;
+      if (!bindings.holds(name) || (binding !== undefined && isSettled(refusal, binding))) continue;
       const machines = byName.get(name) ?? new Map<string, Refusal>();
       const machine = refusal.nodeKey ?? refusal.source;
       byName.set(name, machines.set(machine, machines.get(machine) ?? refusal));
     }
     const machines = [...byName].flatMap(([name, claimants]) =>
       [...claimants.values()].map((refusal) => {
-        const boundKey = bindings.get(name)?.nodeKey ?? '';
+        const { nodeKey = '' } = bindings.get(name) ?? {};
+        const boundKey = nodeKey === refusal.nodeKey ? '' : nodeKey;
         return { refusal, boundKey, needsFingerprint: whyFingerprint(refusal, boundKey, claimants.size) };
       }),
     );
     return { machines, unavailable: list.unavailable };
   }
+}
+
+function isSettled(refusal: Refusal, binding: Binding): boolean {
+  // A machine that a later decision has left out is listed again when it next reports.
+  if (binding.retired !== undefined || refusal.lastAt < (binding.boundAt ?? 0)) return true;
+  if (refusal.nodeKey !== binding.nodeKey) return false;
+  return !isOfEnrolledNode(refusal) || isDecided(binding);
 }
 
 function whyFingerprint(

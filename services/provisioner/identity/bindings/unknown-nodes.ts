@@ -1,6 +1,6 @@
 // Keeps the enrolled nodes that a restored store lacks, until a person approves, retires or forgets each.
 //
-// Such a node has joined after the backup. It keeps running, but gets no renewals. Its refusals show it only for an hour after
+// Such a node has received its first configuration after the backup. It keeps running, but gets no renewals. Its refusals show it only for an hour after
 // its last report, and not across a restart, so each member copies those of its own names into the store.
 
 import { z } from 'zod';
@@ -8,6 +8,7 @@ import { isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
 import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
+import { isDecided } from '../../model/binding.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { type Entry, siteEntry } from '../../state/store/space.js';
 import type { Bindings } from './bindings.js';
@@ -64,14 +65,14 @@ export class UnknownNodes {
       .map((each) => ({
         ...each,
         reason: 'KEY_UNKNOWN',
-        message: 'the node has reported that it is enrolled, but the store has lost its name',
+        message: 'the node has reported that it is enrolled, but the store has lost its enrolment',
         count: 1,
         firstAt: each.lastAt,
         refusedBy: 'provisioner',
       }));
   }
 
-  /** Stores the nodes that have appeared, and drops those whose names have been bound or retired. @throws the store's error */
+  /** Stores the nodes that have appeared, and drops those that are settled. @throws the store's error */
   async poll(): Promise<void> {
     const { refusals, bindings, mayLackNodes } = this.#options;
     if (!mayLackNodes()) return;
@@ -79,7 +80,7 @@ export class UnknownNodes {
     const found = listed.refusals.filter((each) => isOfEnrolledNode(each) && this.#isUnsettled(each));
     this.#refused = new Map(found.toReversed().map((each) => [each.identity, each]));
     await this.#edit((stored) => {
-      const kept = stored.filter(({ identity }) => bindings.get(identity as Identity) === undefined);
+      const kept = stored.filter(({ identity }) => !isDecided(bindings.get(identity as Identity)));
       const names = new Set(kept.map(({ identity }) => identity));
       const added = [...this.#refused.values()]
         .filter((each) => !names.has(each.identity) && this.#isUnsettled(each))
@@ -107,6 +108,6 @@ export class UnknownNodes {
   #isUnsettled({ identity }: UnknownNode): boolean {
     const { bindings } = this.#options;
     const name = identity as Identity;
-    return !this.#forgotten.has(name) && bindings.holds(name) && bindings.get(name) === undefined;
+    return !this.#forgotten.has(name) && bindings.holds(name) && !isDecided(bindings.get(name));
   }
 }

@@ -78,6 +78,7 @@ export function createIntake(
     },
     findLoggedRun: (identity, runId) => recordedEvents.findRun(identity, runId),
     isOwnRun: (identity, runId) => isOwnRunId(logId(), identity, runId),
+    onUnaccepted: (node) => nodeKeys.keyRefusals.recordUnaccepted(node),
     owns,
   });
   const intake = new Intake({

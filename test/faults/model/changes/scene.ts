@@ -47,6 +47,7 @@ export class Scene {
   admin!: Admin;
   readonly #disks = memoryDirectory();
   readonly #secrets = memoryDirectory();
+  readonly #operators: Operator[] = [];
   /** When a process was last killed, unless the site has settled since. */
   #killedAt: number | undefined;
 
@@ -73,8 +74,11 @@ export class Scene {
       },
       decide: ({ identity }) => helperReplyOf(identity, ledger.helperText, scene.#disks),
       wrapAgent: (agent) => scene.#observed(agent, restartDelayMs),
-      onServing: (provisioner, opened) =>
-        provisioner.startPublishing(new Operator(provisioner, opened, undefined, rolloutPollMs)),
+      onServing: (provisioner, opened) => {
+        const operator = new Operator(provisioner, opened, undefined, rolloutPollMs);
+        scene.#operators.push(operator);
+        provisioner.startPublishing(operator);
+      },
       onStored: (space, value) => observer.onStored(space, value),
     });
     scene.simulation = simulation;
@@ -94,6 +98,13 @@ export class Scene {
     ledger.lines.length = 0;
     watchBackoffs(ledger, simulation);
     return scene;
+  }
+
+  get operator(): Operator {
+    return (
+      this.#operators.find(({ provisioner }) => !provisioner.proc.hasExited) ??
+      expect.fail('the site is down')
+    );
   }
 
   async addMachine(identity: string): Promise<void> {

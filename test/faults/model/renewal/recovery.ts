@@ -63,7 +63,8 @@ async function expectRecoveryOnceOpen(scene: Scene): Promise<void> {
 async function expectFinalUpdate(scene: Scene): Promise<void> {
   scene.note('final updateAll');
   if (scene.site.latest.blocked !== '') await scene.site.edit({ blocked: '' });
-  await complete(scene, scene.operator()?.updateAll());
+  // After a restore, only an update that names a node replaces its newer content.
+  await complete(scene, scene.operator()?.updateAll({ isNamed: true }));
   for (const monitor of scene.monitors) monitor.mayBeUnknown = false;
   await eventually(scene, 'final update', reportingMs, (seen) => [
     ...(seen.disk.isOutdated ? [`still outdated: ${seen.disk.outdated}`] : []),

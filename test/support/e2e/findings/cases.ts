@@ -1,7 +1,7 @@
 // The table of situations that produce each finding, with the part of its advice that is not a command.
 
 import { randomBytes } from 'node:crypto';
-import { cpSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { JwtEndpoint, outage } from '../../issuers/jwt-endpoint.js';
 import { LocalIssuer } from '../../issuers/local.js';
@@ -460,7 +460,36 @@ export const cases: readonly FindingCase[] = [
       await node.start();
     },
     repair: (node) => node.setProfile(renamed),
+    // The node also has content that is newer than the store.
+    failsApply: true,
     commands: ['identity open'],
-    result: 'OUTDATED',
+    finish: async ({ identity }, { site }) => {
+      const codes = async () => (await site.record(identity))?.findings.map(({ code }) => code);
+      await expect.poll(codes).not.toContain('RENEWAL_WAITING');
+      await eventually('an update by name', async () => (await site.cli('update', identity)).code === 0);
+    },
+  },
+  {
+    code: 'CONTENT_UNKNOWN',
+    ends: 'with an update that names the node',
+    isExclusive: true,
+    cause: async (node, scene) => {
+      const { site } = scene;
+      await node.provision();
+      const restore = await scene.backUp();
+      await node.setProfile({ files: [{ path: 'motd', content: 'newer' }] });
+      await site.run('update', node.identity);
+      await restore(node.machine);
+      await eventually('the report of the newer content', async () =>
+        (await site.run('identity', 'open')).includes(`slipway update ${node.identity}`),
+      );
+      for (const command of ['update', 'reprovision'])
+        expect(await site.cli(command, '--match', node.identity, '--force', '--yes')).toMatchObject({
+          code: 1,
+          out: expect.stringMatching(/CONTENT_UNKNOWN.*slipway\s+update/s),
+        });
+      expect(readFileSync(node.machine.path('node/motd'), 'utf8')).toBe('newer');
+    },
+    commands: ['update'],
   },
 ];

@@ -55,8 +55,7 @@ async function setTargets({ site }: Scene, targets: readonly string[]): Promise<
   await site.startDiscovery();
 }
 
-const reopen: Step = (_, { site, isPublishing }) =>
-  site.run('identity', 'open', ...(isPublishing ? ['--keep-revision'] : []));
+const reopen: Step = (_, { site }) => site.run('identity', 'open');
 
 export const serviceCases: readonly FindingCase[] = [
   {
