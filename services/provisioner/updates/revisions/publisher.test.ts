@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ConfigError } from '../../../../shared/config-error.js';
 import { silentLogger } from '../../../../shared/telemetry/logger.js';
+import { Secret } from '../../../../shared/trust/secret.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { RecordingSink } from '../../../../test/support/fakes/recording-sink.js';
 import { oneProfile } from '../../../../test/support/profiles.js';
@@ -18,10 +19,10 @@ const { signal } = new AbortController();
 /** Opens a publisher with the real store and profile source, for a site without nodes. */
 async function open() {
   const keyed = new MemoryKeyedStore();
-  const state = { logId: 'log' };
+  const state = { logId: 'log', isRestored: false };
   const parts = {
     store: new RevisionStore(keyed),
-    secrets: new SecretStore(keyed, undefined, () => state.logId),
+    secrets: new SecretStore(keyed, new Secret('k'.repeat(32)), () => state.logId),
     features: { jwt: true, ed25519: true, upgrades: false, nodeCa: true, sshCa: true },
     secretsDirectory: temporaryDirectory(),
     memberName: 'm1',
@@ -43,7 +44,11 @@ async function open() {
     requireNewerCommit: false,
     planner: {} as never,
     plannerFor: () => ({}) as never,
-    rolloutSite: { store: { list: async () => [] }, clock: parts.clock } as never,
+    rolloutSite: {
+      store: { list: async () => [] },
+      isStoreRestored: async () => state.isRestored,
+      clock: parts.clock,
+    } as never,
   });
   onTestFinished(() => {
     publisher.close();
@@ -157,6 +162,21 @@ test('confirms the current revision after a restore, without adding to the histo
   await site.publish(again);
   expect(await site.propose('refuse: a')).toMatchObject({ needsPublishing: false });
   expect(await site.publications()).toHaveLength(1);
+});
+
+test('warns about old secrets until the restored site is opened, whatever is published meanwhile', async () => {
+  const site = await open();
+  await site.secrets.set({ name: 'pw' }, new Secret('value'), { by: 'ann', at: 0 });
+  const warns = async (setting: string) => {
+    const proposal = await site.propose(setting);
+    await site.publish(proposal);
+    return proposal.warnings.some((each) => each.includes('restored'));
+  };
+  expect(await warns('refuse: a')).toBe(false);
+  Object.assign(site.state, { logId: 'restored', isRestored: true });
+  expect([await warns('refuse: b'), await warns('refuse: c')]).toEqual([true, true]);
+  site.state.isRestored = false;
+  expect(await warns('refuse: d')).toBe(false);
 });
 
 test('publishes even if a rollout cannot be stopped', async () => {
