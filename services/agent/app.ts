@@ -28,7 +28,7 @@ import { trialRegistry } from './managed/trial.js';
 import { Versions } from './managed/versions.js';
 import { checkFiles, readSavedState } from './offline/check.js';
 import { LinuxPlatform } from './platform/linux-platform.js';
-import { readMachineNames } from './platform/machine-names.js';
+import { thisMachine } from './platform/machine-names.js';
 import type { SiteProbe } from './platform/reconnect.js';
 import { Reporting } from './reporting.js';
 import { probeConnection, probeSite } from './site-probe.js';
@@ -149,7 +149,8 @@ async function start(
     identity,
     management,
     probe: probeAnyAddress,
-    readNames: config.identity === undefined ? readMachineNames : undefined,
+    readMachine: thisMachine.read,
+    readNames: config.identity === undefined ? thisMachine.readNames : undefined,
     settingsPath,
     isTrial,
     env,

@@ -95,6 +95,15 @@ export const agentSchema = z
       description: "The node's name.",
       defaultText: "the machine's FQDN",
     }),
+    accept_machine: text(
+      'the code that "slipway agent status" prints, or any',
+      /^(?:machine-[\da-f]{12}|any)$/,
+    )
+      .optional()
+      .describe(
+        'Runs the node of a [copied disk](agent.md#copied-disks) on the machine with this code, which ' +
+          '`slipway agent status` prints. One start with it is enough. `any` accepts every machine, and so every clone.',
+      ),
     listen: listenAddress()
       .default(defaultListen)
       .describe(

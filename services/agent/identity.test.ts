@@ -5,17 +5,11 @@ import { defaultIdentity } from './identity.js';
 
 const machineId = '0123456789abcdef0123456789abcdef';
 
-function choose(
-  hostname: string,
-  fqdn?: string,
-  previous?: string,
-  id = machineId,
-  wasConfiguredHere = true,
-) {
+function choose(hostname: string, fqdn?: string, previous?: string, id = machineId, isClone = false) {
   const warnings: string[] = [];
   const identity = defaultIdentity(
     { hostname, fqdn, machineId: id },
-    previous === undefined ? undefined : { identity: previous as Identity, wasConfiguredHere },
+    previous === undefined ? undefined : { identity: previous as Identity, wasConfigured: true, isClone },
     (line) => warnings.push(line),
   );
   return { identity, warnings };
@@ -64,8 +58,12 @@ test.each([
 
 test('a clone without a host name does not take the identity of its original', () => {
   const derived = choose('localhost').identity;
-  expect(choose('localhost', undefined, 'web1', machineId, false).identity).toBe(derived);
-  expect(choose('localhost', undefined, 'node-0123456789abcdef').identity).toBe(derived);
+  expect(choose('localhost', undefined, 'web1', machineId, true).identity).toBe(derived);
+  expect(choose('localhost', undefined, 'node-0123456789abcdef', machineId, true).identity).toBe(derived);
+});
+
+test('a new machine ID alone does not change a derived name', () => {
+  expect(choose('localhost', undefined, 'node-0123456789abcdef').identity).toBe('node-0123456789abcdef');
 });
 
 test('a machine without a name or an ID needs the identity setting', () => {

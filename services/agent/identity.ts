@@ -8,13 +8,17 @@ import { hasName, type MachineNames, preferredName, usableName } from './platfor
 /** The node as it was at its last start. */
 export interface PreviousNode {
   readonly identity: Identity;
-  /** False if the node has never been configured, or if its disk comes from another machine. */
-  readonly wasConfiguredHere: boolean;
+  readonly wasConfigured: boolean;
+  /** True if the disk is a copy, and has a new machine ID. */
+  readonly isClone: boolean;
   /** The host names that its configurations have given the machine. */
   readonly deliveredNames?: readonly string[];
 }
 
-const derivedName = /^node-[0-9a-f]{16}$/;
+/** Returns true if the name has the form of one that is derived from a machine ID. */
+export function isDerivedName(name: string): boolean {
+  return /^node-[0-9a-f]{16}$/.test(name);
+}
 
 /**
  * Returns the FQDN, the host name, or a name derived from the machine ID, whichever is the first usable one.
@@ -31,17 +35,17 @@ export function defaultIdentity(
   const name = preferredName(names);
   if (previous !== undefined && hasName(names, previous.identity)) return previous.identity;
   if (previous !== undefined && hasDeliveredName(names, previous)) return previous.identity;
-  if (name !== undefined && (host !== undefined || !previous?.wasConfiguredHere)) return name;
+  const own = previous?.isClone ? undefined : previous;
+  if (name !== undefined && (host !== undefined || !own?.wasConfigured)) return name;
 
   const problem = `the host name ${JSON.stringify(names.hostname)} cannot identify this machine`;
   // machine-id(5) asks applications to expose a keyed hash of the ID and not the ID itself.
   const hash =
     names.machineId && createHmac('sha256', 'slipway identity').update(names.machineId).digest('hex');
   const derived = hash ? parseIdentity(`node-${hash.slice(0, 16)}`) : undefined;
-  // A clone of a machine without a name has another machine ID, and so derives another name.
-  if (previous?.wasConfiguredHere && !(derived !== undefined && derivedName.test(previous.identity))) {
-    warn(`${problem}; keeping the identity ${previous.identity}`);
-    return previous.identity;
+  if (own !== undefined && own.identity !== derived && (own.wasConfigured || isDerivedName(own.identity))) {
+    warn(`${problem}; keeping the identity ${own.identity}`);
+    return own.identity;
   }
   if (derived === undefined) {
     const message = `is required: ${problem}, and /etc/machine-id is missing or empty`;
@@ -52,11 +56,11 @@ export function defaultIdentity(
 }
 
 function hasDeliveredName(names: MachineNames, previous: PreviousNode): boolean {
-  const { identity, wasConfiguredHere, deliveredNames = [] } = previous;
+  const { identity, wasConfigured, isClone, deliveredNames = [] } = previous;
   // A clone in another domain can share the first label of the node's name.
   return deliveredNames.some((name) =>
     identity.startsWith(`${name}.`)
-      ? wasConfiguredHere && usableName(names.hostname) === name
+      ? wasConfigured && !isClone && usableName(names.hostname) === name
       : hasName(names, name),
   );
 }

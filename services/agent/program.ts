@@ -42,7 +42,7 @@ Options:
   -h, --help          Print this help
 
 An environment variable overrides a setting: SLIPWAY_HOOKS_CHECK sets hooks.check.
-Exit codes: 0 done or stopped on request, 1 failed, 2 invalid configuration or command line,
+Exit codes: 0 done or stopped on request, 1 failed, 2 invalid configuration or command line, or a copied disk,
 75 upgraded with exit_after_upgrade set.
 `;
 
@@ -80,7 +80,7 @@ function serve(process: NodeJS.Process, file: string | undefined, printsVersion:
       start: (config, log) =>
         createApp(config, log, { env, args: process.argv.slice(2), settingsPath, isTrial }).catch(
           (error: unknown) => {
-            onLocalFault?.();
+            onLocalFault?.(error);
             throw error;
           },
         ),

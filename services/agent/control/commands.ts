@@ -5,26 +5,32 @@ import { manifestPath } from '../../../shared/agent/state/layout.js';
 import { messageOf } from '../../../shared/errors.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { printableJson } from '../../../shared/telemetry/printable.js';
+import { CopiedDiskError } from '../copied-disk-error.js';
+import { chooseNode, type NodeSettings, readCopiedDisk, readRefusedCopy } from '../saved-node.js';
 import { Tpm } from '../tpm/tpm.js';
 import { ControlSocket, send } from './socket.js';
 import { readState, readStatus, resetState } from './state-dir.js';
-import { type AgentStatus, formatStatus } from './status.js';
-
-interface Settings {
-  readonly state_dir: string;
-}
+import { type AgentStatus, formatStatus, statusOfCopy } from './status.js';
 
 /** Returns the text to print. */
 export async function statusCommand(
-  { state_dir: stateDir, tpm_tcti: tcti }: Settings & { readonly tpm_tcti: string },
+  settings: NodeSettings & { readonly tpm_tcti: string },
   json: boolean,
   env: NodeJS.ProcessEnv,
 ): Promise<string> {
   const status = {
-    ...((await send(stateDir, 'status'))?.result ?? (await readStatus(stateDir))),
-    ...(await readTpm(new Tpm(tcti, env))),
+    ...((await send(settings.state_dir, 'status'))?.result ?? (await readStoppedStatus(settings))),
+    ...(await readTpm(new Tpm(settings.tpm_tcti, env))),
   };
   return json ? `${printableJson(JSON.stringify(status, null, 2))}\n` : formatStatus(status);
+}
+
+async function readStoppedStatus(settings: NodeSettings): Promise<AgentStatus> {
+  // The status does not need the journal, so a damaged one must not hide it.
+  const copy = await readCopiedDisk(settings).catch(() => undefined);
+  if (copy === undefined) return await readStatus(settings.state_dir);
+  const { identity } = await chooseNode(settings, () => {});
+  return statusOfCopy(copy, identity);
 }
 
 async function readTpm(tpm: Tpm): Promise<Pick<AgentStatus, 'tpm' | 'tpmError'>> {
@@ -42,14 +48,15 @@ async function readTpm(tpm: Tpm): Promise<Pick<AgentStatus, 'tpm' | 'tpmError'>>
  * Returns the text to print.
  *
  * @param notify receives progress messages
+ * @throws StartError; CopiedDiskError, because a reset keeps the node key
  */
-export async function resetCommand(
-  { state_dir: stateDir }: Settings,
-  notify: (line: string) => void,
-): Promise<string> {
+export async function resetCommand(settings: NodeSettings, notify: (line: string) => void): Promise<string> {
+  const { state_dir: stateDir } = settings;
   const status = await send(stateDir, 'status');
   if (status?.result.mode === 'activating') notify('Waiting for the running activation to finish.');
   if ((await send(stateDir, 'reset')) !== undefined) return 'The node is in provisioning mode.\n';
+  const copy = await readRefusedCopy(settings);
+  if (copy !== undefined) throw new CopiedDiskError(copy);
   if ((await readState(stateDir)) !== undefined) {
     // Files written by another user, such as root, would be unreadable for the agent.
     const { uid } = statSync(manifestPath(stateDir));

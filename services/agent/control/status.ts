@@ -12,6 +12,8 @@ import type { ActivationFailure } from '../../../shared/model/activation-failure
 import type { UnstoppedService, WithServiceProblems } from '../../../shared/model/installation.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
+import { adviceForCopy, describeCopy } from '../copied-disk-error.js';
+import type { CopiedDisk } from '../platform/copied-disk.js';
 
 /** The most recent attempt to report to discovery. */
 export interface LastReport {
@@ -89,6 +91,8 @@ export interface AgentStatus
   readonly streamOpen?: boolean | undefined;
   readonly lastReport?: LastReport | undefined;
   readonly error?: string | undefined;
+  /** Set if the state is another machine's. The other fields then omit that state. */
+  readonly copiedDisk?: CopiedDisk;
 }
 
 const modes = { COMMITTED: 'activating', INSTALLED: 'configured', WITHDRAWN: 'provisioning' } as const;
@@ -124,6 +128,15 @@ export function statusOf(
   };
 }
 
+/**
+ * Returns the status of a machine that has another machine's state, and so is no node yet.
+ *
+ * @param identity the name that the settings or the machine give it
+ */
+export function statusOfCopy(copiedDisk: CopiedDisk, identity: string): AgentStatus {
+  return { ...statusOf(undefined, undefined), identity, error: describeCopy(copiedDisk), copiedDisk };
+}
+
 function pendingUpdateOf(state: NodeState): PendingUpdateStatus | undefined {
   const update = acceptedUpdate(state);
   if (update === undefined) return undefined;
@@ -146,8 +159,7 @@ function credentialStatus(state: NodeState, isEnrolled: boolean): Partial<AgentS
 
 /** Returns the status as text for a terminal. */
 export function formatStatus(status: AgentStatus): string {
-  const { lastReport: report, activationFailure: failure } = status;
-  const result = report?.error === undefined ? 'accepted' : `failed: ${report.error}`;
+  const { activationFailure: failure, copiedDisk } = status;
   const { credentialsExpireAt: expiry, renewalDueAt: renewal } = status;
   const rows = [
     ['Identity', status.identity],
@@ -172,7 +184,7 @@ export function formatStatus(status: AgentStatus): string {
     ]),
     ['Credentials', expiry && `${status.credentialsExpired ? 'expired at' : 'valid until'} ${expiry}`],
     ['Renewal', expiry && (renewal ? `due at ${renewal}` : 'none, because the node is not enrolled')],
-    ['Last report', report && `${report.type} to ${report.discovery} at ${report.time}, ${result}`],
+    ['Last report', describeLastReport(status)],
   ];
   const lines = rows.flatMap(([name, value]) =>
     value === undefined ? [] : [`${`${name}:`.padEnd(13)}${value}`],
@@ -184,7 +196,15 @@ export function formatStatus(status: AgentStatus): string {
     );
     lines.push(...failure.message.split(/\r?\n/).map((line) => `  ${line.replaceAll('\t', '  ')}`));
   }
+  if (copiedDisk !== undefined) lines.push('', ...adviceForCopy(copiedDisk, status.identity));
   return lines.map((line) => `${printable(line)}\n`).join('');
+}
+
+function describeLastReport({ lastReport: report, copiedDisk }: AgentStatus): string | undefined {
+  if (copiedDisk !== undefined) return 'none, so the site does not know this machine';
+  if (report === undefined) return undefined;
+  const result = report.error === undefined ? 'accepted' : `failed: ${report.error}`;
+  return `${report.type} to ${report.discovery} at ${report.time}, ${result}`;
 }
 
 function describePending({ kind, runId, reconnectTimeoutMs }: PendingUpdateStatus): string {

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import type { Identity } from '../../../shared/model/identity.js';
+import type { CopiedDisk } from '../platform/copied-disk.js';
 import { waitForResult } from './wait.js';
 
 const accepted = { discovery: 'site:7410', type: 'STARTUP', time: '' };
@@ -21,13 +23,14 @@ const refused = (reason?: string) => ({ ...waiting, lastReport: { ...accepted, e
 const approval = 'slipway identity approve web-1 SHA256:k';
 
 /** The agent has each status for one poll, and keeps the last. */
-async function follow(statuses: (object | undefined)[], requiresApproval = false) {
+async function follow(statuses: (object | undefined)[], requiresApproval = false, copy?: CopiedDisk) {
   const notices: string[] = [];
   let elapsedMs = 0;
   const outcome = await waitForResult({
     timeoutMs: 60_000,
     requiresApproval,
     readStatus: async () => (statuses.length > 1 ? statuses.shift() : statuses[0]) as never,
+    readRefusedCopy: async () => copy,
     sleep: async (ms) => {
       elapsedMs += ms;
     },
@@ -49,6 +52,19 @@ test('succeeds only when the site has accepted the confirmation', async () => {
     notices: [],
     elapsedMs: 2_500,
   });
+});
+
+test('fails early on a copied disk, unless the agent starts with a setting that accepts it', async () => {
+  const copy: CopiedDisk = {
+    of: 'web-1' as Identity,
+    changed: ['MACHINE_ID', 'HOST_NAME'],
+    acceptMachine: 'machine-0123456789ab',
+  };
+  expect(await follow([undefined], false, copy)).toMatchObject({
+    error: expect.stringContaining('SLIPWAY_ACCEPT_MACHINE=machine-0123456789ab'),
+    elapsedMs: 10_000,
+  });
+  expect(await follow([undefined, undefined, configured], false, copy)).toHaveProperty('text');
 });
 
 test('does not count the time of an activation', async () => {

@@ -6,7 +6,10 @@ import { StartError } from '../../../shared/process/start-error.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import type { AgentConfig } from '../config.js';
+import { explainCopy } from '../copied-disk-error.js';
 import { readCredentials } from '../credentials.js';
+import type { CopiedDisk } from '../platform/copied-disk.js';
+import { readRefusedCopy } from '../saved-node.js';
 import { send } from './socket.js';
 import { readNodeKey } from './state-dir.js';
 import type { AgentStatus } from './status.js';
@@ -17,6 +20,8 @@ export interface WaitOptions {
   readonly requiresApproval: boolean;
   /** Returns undefined if the agent is not running. */
   readonly readStatus: () => Promise<AgentStatus | undefined>;
+  /** Returns undefined unless the agent refuses to start on this disk. */
+  readonly readRefusedCopy: () => Promise<CopiedDisk | undefined>;
   readonly sleep: (ms: number) => Promise<void>;
   readonly notify: (line: string) => void;
 }
@@ -48,6 +53,7 @@ export async function waitCommand(
     timeoutMs,
     requiresApproval: claims?.requiresApproval === true,
     readStatus: () => runningStatus(config.state_dir),
+    readRefusedCopy: () => readRefusedCopy(config),
     sleep: delay,
     notify,
   });
@@ -75,6 +81,10 @@ export async function waitForResult(options: WaitOptions): Promise<string> {
     const result = status && resultOf(status, first?.activationFailure?.runId, needsApproval);
     if (result !== undefined) return result;
     if (status?.mode !== 'activating' || status.error !== undefined) {
+      // An agent that is starting may have accept_machine in its environment, so it gets some time first.
+      const isOverdue = waitedMs >= Math.min(noticeAfterMs, timeoutMs);
+      const copy = status === undefined && isOverdue ? await options.readRefusedCopy() : undefined;
+      if (copy !== undefined) throw new StartError(explainCopy(copy));
       if (waitedMs >= timeoutMs)
         throw new StartError(`no result after ${formatDuration(timeoutMs)}: ${explainWait(status)}`);
       if (waitedMs >= noticeAfterMs && !hasNotified) {

@@ -3,7 +3,9 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import type { Clock } from '../../../shared/async/clock.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
+import { CopiedDiskError } from '../copied-disk-error.js';
 import { guardExit, guardStart } from './start-guard.js';
 import { Versions, versionAt } from './versions.js';
 
@@ -96,6 +98,23 @@ test.each([
     expect(versionAt(system.selected)).toBe(runs);
   },
 );
+
+test('neither restarts nor abandons an unproven version that refuses a copied disk', () => {
+  const { system, upgraded } = open();
+  const error = new CopiedDiskError({
+    of: 'web-1' as Identity,
+    changed: ['MACHINE_ID', 'HOST_NAME'],
+    acceptMachine: 'machine-0123456789ab',
+  });
+  for (let start = 0; start < 5; start++) {
+    system.countStart();
+    const process = Object.assign(new EventEmitter(), { uptime: () => 1, exitCode: 2 });
+    guardExit(upgraded, process as NodeJS.Process)(error);
+    process.emit('exit', 2);
+    expect(process.exitCode).toBe(2);
+  }
+  expect(versionAt(system.selected)).toBe('1.1.0');
+});
 
 test('keeps only the versions that may run', () => {
   const { switchTo, system } = open();

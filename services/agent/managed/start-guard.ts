@@ -2,6 +2,7 @@
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { provingMs } from '../../../shared/model/agent-upgrade.js';
+import { CopiedDiskError } from '../copied-disk-error.js';
 import type { Versions } from './versions.js';
 
 interface Progress {
@@ -59,24 +60,28 @@ export function guardStart(
  * is never upgraded, so a proven version clears the count, and restores it only if it crashes by itself. A kill, a power
  * cut, invalid settings and a failed system call are faults of the machine, which the previous version would have too.
  *
- * @returns the function to call if the machine prevents the start, as with a busy port
+ * @returns the function to call with the error if the machine prevents the start, as with a busy port
  */
-export function guardExit(versions: Versions, process: NodeJS.Process): () => void {
+export function guardExit(versions: Versions, process: NodeJS.Process): (error?: unknown) => void {
   const clearedStarts = versions.isUpgraded && !versions.isUnproven ? versions.starts : 0;
   if (clearedStarts > 0) versions.clearStarts();
   let hasLocalFault = false;
+  let isCopiedDisk = false;
   process.on('uncaughtExceptionMonitor', (error) => {
     hasLocalFault ||= isSystemError(error);
   });
   process.on('exit', (code) => {
+    // An older version would run a copied disk as its node, so this must not lead to a fallback.
+    if (isCopiedDisk) return versions.clearStarts();
     // The systemd unit does not restart the agent after exit code 2, so the launcher would never go back.
     if (code === 2 && versions.isUnproven) process.exitCode = 1;
     const hasCrashed = !orderlyExitCodes.includes(code) && !hasLocalFault;
     const isEarly = process.uptime() * 1_000 < provingMs;
     if (clearedStarts > 0 && hasCrashed && isEarly) versions.restoreStarts(clearedStarts);
   });
-  return () => {
+  return (error) => {
     hasLocalFault = true;
+    isCopiedDisk = error instanceof CopiedDiskError;
   };
 }
 

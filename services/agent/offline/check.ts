@@ -8,15 +8,13 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { findProcessProblems } from '../../../shared/process/preflight.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { type AgentConfig, defaultListen, loadAgentConfig } from '../config.js';
-import { readNodeKey, readState } from '../control/state-dir.js';
+import { readNodeKey } from '../control/state-dir.js';
+import { CopiedDiskError } from '../copied-disk-error.js';
 import { type Credentials, readCredentials } from '../credentials.js';
-import { defaultIdentity } from '../identity.js';
 import { readCustomFacts } from '../platform/custom-facts.js';
-import { deliveredNames } from '../platform/delivered-names.js';
-import { readJournal } from '../platform/journal.js';
-import { readMachineNames } from '../platform/machine-names.js';
 import { findDirectoryProblem } from '../platform/paths.js';
 import { WritePolicy } from '../platform/write-policy.js';
+import { chooseNode } from '../saved-node.js';
 
 /** @throws ConfigError */
 export async function checkAgent(source: ConfigSource, warn: (warning: string) => void): Promise<void> {
@@ -39,25 +37,16 @@ export async function checkAgent(source: ConfigSource, warn: (warning: string) =
 /**
  * Validates the saved state and returns the node's identity, which may depend on it.
  *
- * @throws StartError if the state is damaged; ConfigError if the machine has no usable name
+ * @throws StartError if the state is damaged; ConfigError if the machine has no usable name; CopiedDiskError
  */
 export async function readSavedState(
   config: AgentConfig,
   warn: (warning: string) => void,
 ): Promise<Identity> {
-  const previous = await readState(config.state_dir);
-  await readNodeKey(config.state_dir);
   readStatedTrust(config.state_dir);
-  // A damaged journal must stop the start with a clear error, instead of failing every boot.
-  const journal = readJournal(config.state_dir);
-  if (config.identity !== undefined) return config.identity;
-  const names = await readMachineNames();
-  // Older versions did not record the machine ID.
-  const { machine_id: machineId } = journal;
-  const wasConfiguredHere =
-    machineId === undefined ? previous?.configuration !== undefined : machineId === names.machineId;
-  const history = { wasConfiguredHere, deliveredNames: await deliveredNames(journal, previous, names) };
-  return defaultIdentity(names, previous && { identity: previous.identity, ...history }, warn);
+  const { identity, refusedCopy } = await chooseNode(config, warn);
+  if (refusedCopy !== undefined) throw new CopiedDiskError(refusedCopy);
+  return identity;
 }
 
 /**

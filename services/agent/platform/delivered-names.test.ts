@@ -6,15 +6,18 @@ import { initialState, type NodeState } from '../../../shared/agent/state/node-s
 import type { Identity } from '../../../shared/model/identity.js';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
 import { defaultIdentity } from '../identity.js';
+import { findCopiedDisk, recordMachine } from './copied-disk.js';
 import { deliveredNames, recordingNames } from './delivered-names.js';
 import { readJournal, writeJournal } from './journal.js';
 import { type MachineNames, namesInHostnameFile } from './machine-names.js';
 
 const identity = 'web1.example.net' as Identity;
+const uuid = '4c4c4544-0051-3410-8051-b5c04f375931';
+const otherUuid = 'd0df4c54-4ecb-4a4b-9954-5bdf3ed5c3b8';
 
 class Machine {
   readonly stateDir = temporaryDirectory();
-  names: MachineNames = { hostname: 'web1', fqdn: undefined, machineId: 'a', productUuid: 'a' };
+  names: MachineNames = { hostname: 'web1', fqdn: undefined, machineId: 'a', productUuid: uuid };
   files: object[] = [];
 
   set(changes: Partial<MachineNames>) {
@@ -24,20 +27,30 @@ class Machine {
   /** Without a hook, the boot has nothing to activate. */
   boot(hook?: () => void | Promise<void>) {
     const state = this.#state(hook ? 'COMMITTED' : 'INSTALLED');
+    const record = () => recordMachine(this.stateDir, identity, this.names);
+    record();
     return recordingNames(
       this.stateDir,
       state,
       async () => this.names,
-      async () => await hook?.(),
+      async () => {
+        try {
+          await hook?.();
+        } finally {
+          record();
+        }
+      },
     );
   }
 
   /** Returns the identity with which the agent would start. */
   async identityWith(changes: Partial<MachineNames> = {}) {
     const names = { ...this.names, ...changes };
-    const delivered = await deliveredNames(readJournal(this.stateDir), this.#state('INSTALLED'), names);
-    const wasConfiguredHere = names.machineId === this.names.machineId;
-    return defaultIdentity(names, { identity, wasConfiguredHere, deliveredNames: delivered }, () => {});
+    const journal = readJournal(this.stateDir);
+    const isClone = findCopiedDisk(journal, identity, names, undefined) !== undefined;
+    const delivered = await deliveredNames(journal, this.#state('INSTALLED'), names, isClone);
+    const previous = { identity, wasConfigured: true, isClone, deliveredNames: delivered };
+    return defaultIdentity(names, previous, () => {});
   }
 
   #state(status: string) {
@@ -97,7 +110,7 @@ test('accepts a new name after a crash during an activation, but only on the sam
   machine.set({ hostname: 'shop' });
   expect(await machine.identityWith()).toBe(identity);
   expect(await machine.identityWith({ machineId: 'b' })).toBe('shop');
-  expect(await machine.identityWith({ productUuid: 'b' })).toBe('shop');
+  expect(await machine.identityWith({ productUuid: otherUuid })).toBe('shop');
   await machine.boot();
   expect(await machine.identityWith()).toBe(identity);
   expect(await machine.identityWith({ hostname: 'copy' })).toBe('copy');
@@ -130,7 +143,10 @@ test("does not give the identity to a clone in another domain after delivering t
   await machine.boot(() => machine.set({ staticNames: ['web1'] }));
   const fqdn = 'web1.example.org';
   expect(await machine.identityWith({ hostname: 'web1', fqdn })).toBe(identity);
-  expect(await machine.identityWith({ hostname: 'web1', fqdn, machineId: 'b' })).toBe(fqdn);
+  expect(await machine.identityWith({ hostname: 'web1', fqdn, machineId: 'b' })).toBe(identity);
+  expect(await machine.identityWith({ hostname: 'web1', fqdn, machineId: 'b', productUuid: otherUuid })).toBe(
+    fqdn,
+  );
   expect(await machine.identityWith({ hostname: fqdn, fqdn })).toBe(fqdn);
 });
 

@@ -36,7 +36,7 @@ export async function recordingNames(
   const journal = readJournal(stateDir);
   const before = await readNames();
   const mayRunHooks = awaitingActivation(state) !== undefined || journal.names_before !== undefined;
-  const known = await deliveredNames(journal, state, before);
+  const known = await deliveredNames(journal, state, before, false);
   const snapshot = mayRunHooks ? snapshotOf(before) : undefined;
   record(stateDir, withoutReplaced(known, before), snapshot);
   if (snapshot === undefined) return await activate();
@@ -64,17 +64,17 @@ function record(stateDir: string, delivered: string[] | undefined, snapshot: Sna
 
 /** Returns the names that Slipway has delivered, including those from an activation that was interrupted on this machine. */
 export async function deliveredNames(
-  { delivered_names: recorded = [], names_before: before, machine_id: machineId }: Journal,
+  { delivered_names: recorded = [], names_before: before }: Journal,
   state: NodeState | undefined,
   names: MachineNames,
+  isCopy: boolean,
 ): Promise<string[]> {
-  const interrupted = before?.machine === snapshotOf(names).machine ? changedNames(before, names) : [];
+  const interrupted = before === undefined || isCopy ? [] : changedNames(before, names);
   const [ownFile] = resolvableDirectories([hostnameFile]);
   const own = await namesInDeliveredFiles(state, (path) => path === ownFile);
   // Another etc/hostname is either the host's, mounted into the agent's container, or a guest's.
   const mounted = await namesInDeliveredFiles(state, (path) => path.endsWith(hostnameFile));
-  const isSameMachine = machineId === undefined || machineId === names.machineId;
-  const inUse = mounted.filter((name) => isSameMachine && hasName(names, name));
+  const inUse = isCopy ? [] : mounted.filter((name) => hasName(names, name));
   return [...recorded, ...interrupted, ...own, ...inUse];
 }
 

@@ -122,6 +122,15 @@ const olderProgressSchema = z.object({
   undo_steps: z.array(z.looseObject({ service: z.string() })).optional(),
 });
 
+/** The machine on which a node last ran. An unset mark is unknown. See copied-disk.ts. */
+const machineSchema = z.object({
+  identity: z.string(),
+  machine_id: z.string().optional(),
+  firmware_uuid: z.string().optional(),
+  /** The host name, which is empty if it was a placeholder, and those that /etc/hostname had for the next boot. */
+  host_names: z.array(z.string()).optional(),
+});
+
 const journalSchema = z.object({
   format: z.literal(1),
   /** Installed files that did not exist before Slipway wrote them. Only these are ever removed. */
@@ -144,8 +153,10 @@ const journalSchema = z.object({
   names_before: z.object({ machine: z.string(), names: z.array(z.string()) }).optional(),
   /** Directories that Slipway created. One is removed only if a file takes its place. */
   created_directories: z.array(z.string()).optional(),
-  /** The machine ID at the last successful activation. A different one reveals a cloned disk. */
+  /** The machine ID at the last successful activation. Agents of 0.6.0 or older compare it instead of `machine`. */
   machine_id: z.string().optional(),
+  /** An older version deletes it. */
+  machine: machineSchema.optional(),
   /** True once an activation has succeeded on this machine. */
   has_activated: z.boolean().default(false),
   /** The kind of the last activation's run. Unset if that run provisioned the node. */
@@ -183,6 +194,7 @@ const journalSchema = z.object({
 
 export type Original = z.output<typeof originalSchema>;
 export type Override = z.output<typeof overrideSchema>;
+export type MachineRecord = z.output<typeof machineSchema>;
 export type HookRun = z.output<typeof hookRunSchema>;
 export type OlderProgress = z.output<typeof olderProgressSchema>;
 export type Transaction = z.output<typeof transactionSchema>;

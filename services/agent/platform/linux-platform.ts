@@ -38,6 +38,7 @@ import type { UnstoppedService } from '../../../shared/model/installation.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { productVersion } from '../../../shared/telemetry/version.js';
 import { Activation } from './activation.js';
+import { recordMachine } from './copied-disk.js';
 import { withInstalled } from './delivered-credentials.js';
 import { recordingNames, withoutFormerNames } from './delivered-names.js';
 import type { FactsSettings, readFactsJson } from './facts.js';
@@ -48,7 +49,7 @@ import { hookEnvironment } from './hook-environment.js';
 import { Hooks, type HooksOptions, type SpawnHook } from './hooks.js';
 import { FileHashes, readCredentialFile } from './installed-files.js';
 import { readJournal, writeJournal } from './journal.js';
-import type { MachineNames } from './machine-names.js';
+import type { Machine, MachineNames } from './machine-names.js';
 import { assertStaysUnmanaged, type Management, withServicePaths } from './management.js';
 import { restorableOriginals } from './originals.js';
 import { earlierAttributesOf } from './overrides.js';
@@ -74,6 +75,8 @@ export interface LinuxPlatformOptions {
   readonly management?: Management | undefined;
   /** Undefined for a node that does not report. */
   readonly probe?: SiteProbe | undefined;
+  /** Without it, the machine is not recorded. The caller must have checked that the state is not a copy. */
+  readonly readMachine?: (() => Machine) | undefined;
   /** Undefined if the identity does not depend on the machine's names. */
   readonly readNames?: (() => Promise<MachineNames>) | undefined;
   /** The file with the agent's settings. */
@@ -272,6 +275,7 @@ export class LinuxPlatform implements Platform {
     if (isTrial) await this.#dropAwaitingActivation(store);
     this.#hashes.clear();
     await this.#discardOtherIdentity(store);
+    this.#recordMachine();
     this.#store = store;
     await this.#reviewSecrets(store);
     // If an upgrade replaced the agent itself, its own version is the one to report from now on.
@@ -299,12 +303,22 @@ export class LinuxPlatform implements Platform {
       clock,
       log,
     };
-    const run = () => new Activation(store, options).run();
+    // A hook may change the machine's name and ID, which must not make the next start take it for a copy.
+    const run = () => new Activation(store, options).run().finally(() => this.#recordMachine());
     await (readNames ? recordingNames(config.state_dir, store.state, readNames, run) : run());
     this.#managed = management && readJournal(config.state_dir).managed;
     await this.#reviewSecrets(store);
     await this.#reportFallback(store);
     return store.state.configuration?.status !== 'INSTALLED';
+  }
+
+  #recordMachine(): void {
+    const { config, identity, readMachine, log } = this.#options;
+    if (readMachine === undefined) return;
+    // The agent must also start on a full disk. The next boot tries again.
+    const changed = ignoreErrors(() => recordMachine(config.state_dir, identity, readMachine())) ?? [];
+    if (changed.length > 0)
+      log.info({ event: 'machine_changed', changed }, 'the machine has changed, and remains this node');
   }
 
   /** Leaves a trial with nothing to install or remove, so that it can run the rest of the start. */

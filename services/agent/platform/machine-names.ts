@@ -1,22 +1,36 @@
-// Reads the machine's names, and compares them with a node's name.
+// Reads the machine's names and IDs, and compares its names with a node's name.
 
 import { execFile } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { promisify } from 'node:util';
+import { ignoreErrors } from '../../../shared/errors.js';
 import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
+import { isInContainer } from './container.js';
 import { readMachineId } from './machine-id.js';
 
-export interface MachineNames {
+export interface Machine {
   readonly hostname: string;
-  /** Undefined if the lookup failed or timed out. */
-  readonly fqdn: string | undefined;
   readonly machineId: string | undefined;
   /** The firmware's ID, which differs on a cloned VM even if the machine ID does not. Only root can read it. */
   readonly productUuid?: string;
   /** The host names that /etc/hostname can give the next boot. */
   readonly staticNames?: readonly string[];
+  readonly isContainer?: boolean;
 }
+
+export interface MachineNames extends Machine {
+  /** Undefined if the lookup failed or timed out. */
+  readonly fqdn: string | undefined;
+}
+
+export interface MachineReader {
+  read(): Machine;
+  /** Also looks up the FQDN, which can wait for DNS. */
+  readNames(): Promise<MachineNames>;
+}
+
+export const thisMachine: MachineReader = { read: readMachine, readNames: readMachineNames };
 
 export const hostnameFile = '/etc/hostname';
 
@@ -28,18 +42,22 @@ const lookupTimeoutMs = 1_500;
 const placeholderName =
   /^(?:(?:ip6-)?(?:localhost|loopback)\d*|localdomain|none|unknown|unassigned|unassigned-hostname)(?:\.|$)/;
 
-export async function readMachineNames(): Promise<MachineNames> {
+async function readMachineNames(): Promise<MachineNames> {
   const fqdn = await promisify(execFile)('hostname', ['-f'], { timeout: lookupTimeoutMs }).then(
     ({ stdout }) => stdout.trim(),
     () => undefined,
   );
-  const read = (path: string) => readFile(path, 'utf8').catch(() => '');
+  return { ...readMachine(), fqdn };
+}
+
+function readMachine(): Machine {
+  const read = (path: string) => ignoreErrors(() => readFileSync(path, 'utf8')) ?? '';
   return {
     hostname: hostname(),
-    fqdn,
     machineId: readMachineId(),
-    productUuid: (await read('/sys/class/dmi/id/product_uuid')).trim(),
-    staticNames: namesInHostnameFile(await read(hostnameFile)),
+    productUuid: read('/sys/class/dmi/id/product_uuid').trim(),
+    staticNames: namesInHostnameFile(read(hostnameFile)),
+    isContainer: isInContainer(),
   };
 }
 
@@ -71,7 +89,7 @@ export function hasName(names: MachineNames, other: string): boolean {
 }
 
 /** Returns true if the names differ only in that one has a domain, or has a placeholder for a domain. */
-function isSameHost(name: string | undefined, other: string): boolean {
+export function isSameHost(name: string | undefined, other: string): boolean {
   if (name === undefined) return false;
   const bare = (each: string) => each.replace(/\.(?:localdomain|local)$/, '');
   const [first, second] = [bare(name), bare(other)];

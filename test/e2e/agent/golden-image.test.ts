@@ -1,4 +1,5 @@
-import { generateKeyPairSync } from 'node:crypto';
+import { spawnSync } from 'node:child_process';
+import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import {
   appendFileSync,
   cpSync,
@@ -13,7 +14,7 @@ import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { authoritySettings, createAuthorities } from '../../../cli/site/certs/authorities.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { Site } from './site.js';
+import { Service, Site, slipway } from './site.js';
 
 const privateKey = generateKeyPairSync('ed25519')
   .privateKey.export({ format: 'pem', type: 'pkcs8' })
@@ -123,3 +124,89 @@ test("neither a forgotten disk nor a renamed clone keeps the original's credenti
   expect(secrets).not.toContain(read(join(config, 'server.seed')));
   expect(read(join(etc, 'tls/key.pem'))).not.toBe(read(join(image, '2/tls/key.pem')));
 });
+
+const hasNamespaces = existsSync('/etc/machine-id') && spawnSync('unshare', ['-mu', 'true']).status === 0;
+
+/** A machine with systemd that has its own host name, machine ID and directories. */
+class Machine {
+  readonly disk = temporaryDirectory();
+  readonly #site: Site;
+  readonly #wrapper: readonly string[];
+
+  constructor(site: Site, hostname: string, original?: Machine) {
+    this.#site = site;
+    if (original !== undefined) cpSync(original.disk, this.disk, { recursive: true });
+    const machineId = join(this.disk, 'machine-id');
+    writeFileSync(machineId, randomBytes(16).toString('hex'));
+    const setUp = `mount --bind '${machineId}' /etc/machine-id; hostname ${hostname}
+      mount -t tmpfs none /run; mkdir -p /run/systemd/system; exec "$@"`;
+    this.#wrapper = ['unshare', '-mu', '--propagation', 'private', 'sh', '-ec', setUp, 'sh'];
+  }
+
+  start(env = {}): Service {
+    return new Service(this.#args([]), { ...this.#env, ...env }, this.#wrapper);
+  }
+
+  command(...args: string[]) {
+    return slipway(this.#args(args), this.#env, this.#wrapper);
+  }
+
+  get nodeKey(): string {
+    return JSON.parse(readFileSync(join(this.disk, 'state/node-key.json'), 'utf8')).seed;
+  }
+
+  #args(args: readonly string[]): string[] {
+    return ['agent', ...args, '--config', join(this.#site.directory, 'agent.yaml')];
+  }
+
+  get #env() {
+    return {
+      SLIPWAY_IDENTITY: 'web1',
+      SLIPWAY_DISCOVERY: this.#site.nodes,
+      SLIPWAY_LISTEN: '127.0.0.1:0',
+      SLIPWAY_CLOUD_INIT_TIMEOUT: '0s',
+      SLIPWAY_STATE_DIR: join(this.disk, 'state'),
+      SLIPWAY_CONFIG_DIR: join(this.disk, 'node'),
+    };
+  }
+}
+
+test.runIf(hasNamespaces)(
+  'a copy of a named node runs only once it is accepted or has its own name',
+  async () => {
+    const site = await Site.start();
+    const original = new Machine(site, 'first');
+    const agent = original.start();
+    await site.confirmed();
+    await agent.stop();
+
+    const moved = new Machine(site, 'second', original);
+    expect(await moved.start().exited).toBe(2);
+    const status = JSON.parse((await moved.command('status', '--json')).stdout);
+    expect(status).toMatchObject({
+      mode: 'provisioning',
+      copiedDisk: { of: 'web1', changed: ['MACHINE_ID', 'HOST_NAME'] },
+    });
+    expect(status).not.toHaveProperty('nodeKey');
+    const { acceptMachine } = status.copiedDisk;
+    const advice = expect.stringContaining(`SLIPWAY_ACCEPT_MACHINE=${acceptMachine}`);
+    expect(await moved.command('status')).toMatchObject({ stdout: advice });
+    expect(await moved.command('wait', '--timeout', '1s')).toMatchObject({ code: 1, stderr: advice });
+    for (const command of ['check', 'reset'])
+      expect(await moved.command(command)).toMatchObject({ code: 2, stderr: advice });
+
+    const accepting = { SLIPWAY_ACCEPT_MACHINE: acceptMachine };
+    for (const env of [accepting, {}]) {
+      const running = moved.start(env);
+      expect(await moved.command('wait')).toMatchObject({ code: 0 });
+      await running.stop();
+    }
+    expect(moved.nodeKey).toBe(original.nodeKey);
+
+    const clone = new Machine(site, 'third', moved);
+    expect(await clone.start(accepting).exited).toBe(2);
+    clone.start({ SLIPWAY_IDENTITY: 'web2' });
+    expect(await clone.command('wait')).toMatchObject({ code: 0, stdout: expect.stringContaining('web2') });
+    expect(clone.nodeKey).not.toBe(original.nodeKey);
+  },
+);

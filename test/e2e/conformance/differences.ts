@@ -47,6 +47,7 @@ export const flagOfSetting: Readonly<Record<string, string>> = {
 
 export const missingSettings: Exceptions = {
   provisioner_names: "A mock node accepts only the provisioner's default role",
+  accept_machine: 'A mock node has no machine that its directory could be copied from',
   proxy: 'A mock node connects to discovery directly',
   join_command: noIssuer,
   tpm_tcti: noTpm,

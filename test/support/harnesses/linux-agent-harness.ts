@@ -41,7 +41,14 @@ export class LinuxAgentHarness {
   platformOptions: Partial<
     Pick<
       LinuxPlatformOptions,
-      'management' | 'probe' | 'readNames' | 'spawnHook' | 'isShuttingDown' | 'readUnits' | 'clock'
+      | 'management'
+      | 'probe'
+      | 'readMachine'
+      | 'readNames'
+      | 'spawnHook'
+      | 'isShuttingDown'
+      | 'readUnits'
+      | 'clock'
     >
   > = {};
   /** If true, the node also reports to {@link registry}, and generates ECDSA keys instead of RSA. */
