@@ -6,9 +6,9 @@ import { messageOf } from '../../../shared/errors.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { printableJson } from '../../../shared/telemetry/printable.js';
 import { CopiedDiskError } from '../copied-disk-error.js';
-import { chooseNode, type NodeSettings, readCopiedDisk, readRefusedCopy } from '../saved-node.js';
 import { Tpm } from '../tpm/tpm.js';
 import { ControlSocket, send } from './socket.js';
+import { chooseNode, type NodeSettings, readCopiedDisk, readRefusedCopy } from './starting-node.js';
 import { readState, readStatus, resetState } from './state-dir.js';
 import { type AgentStatus, formatStatus, statusOfCopy } from './status.js';
 

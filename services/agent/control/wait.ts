@@ -9,8 +9,8 @@ import type { AgentConfig } from '../config.js';
 import { explainCopy } from '../copied-disk-error.js';
 import { readCredentials } from '../credentials.js';
 import type { CopiedDisk } from '../platform/copied-disk.js';
-import { readRefusedCopy } from '../saved-node.js';
 import { send } from './socket.js';
+import { readRefusedCopy } from './starting-node.js';
 import { readNodeKey } from './state-dir.js';
 import type { AgentStatus } from './status.js';
 

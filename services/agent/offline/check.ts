@@ -8,13 +8,13 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { findProcessProblems } from '../../../shared/process/preflight.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { type AgentConfig, defaultListen, loadAgentConfig } from '../config.js';
+import { chooseNode } from '../control/starting-node.js';
 import { readNodeKey } from '../control/state-dir.js';
 import { CopiedDiskError } from '../copied-disk-error.js';
 import { type Credentials, readCredentials } from '../credentials.js';
 import { readCustomFacts } from '../platform/custom-facts.js';
 import { findDirectoryProblem } from '../platform/paths.js';
 import { WritePolicy } from '../platform/write-policy.js';
-import { chooseNode } from '../saved-node.js';
 
 /** @throws ConfigError */
 export async function checkAgent(source: ConfigSource, warn: (warning: string) => void): Promise<void> {

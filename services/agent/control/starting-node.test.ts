@@ -1,13 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { agentSettings } from '../../cli/commands/user-data/agent-settings.js';
-import { parseManagedSettings } from '../../shared/agent/state/managed-settings.js';
-import { LinuxAgentHarness } from '../../test/support/harnesses/linux-agent-harness.js';
-import { loadAgentConfig } from './config.js';
-import { readNodeKey } from './control/state-dir.js';
-import type { MachineNames } from './platform/machine-names.js';
-import { chooseNode } from './saved-node.js';
+import { parseManagedSettings } from '../../../shared/agent/state/managed-settings.js';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
+import { loadAgentConfig } from '../config.js';
+import type { MachineNames } from '../platform/machine-names.js';
+import { chooseNode } from './starting-node.js';
+import { readNodeKey } from './state-dir.js';
 
 interface Naming {
   readonly way: string;
@@ -31,8 +30,8 @@ const namings: readonly Naming[] = [
   { way: 'the identity setting', settings: named },
   { way: 'SLIPWAY_IDENTITY', env: { SLIPWAY_IDENTITY: 'web-1.example.net' } },
   {
-    way: 'user-data --name',
-    settings: agentSettings(() => 'site:7410', undefined, { identity: 'web-1.example.net' }).text,
+    way: 'user-data --name, which writes the identity setting',
+    settings: `${named}\ncall_home: true\nmanaged: true`,
   },
   { way: 'its host name before a delivered one', delivers: { hostname: 'shop' } },
   { way: 'its host name before a delivered /etc/hostname', delivers: { staticNames: ['shop'] } },
