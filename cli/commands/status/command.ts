@@ -1,6 +1,7 @@
 // The `slipway status` command.
 
 import type { Command } from 'commander';
+import { needsOperator } from '../../../shared/attention/change-causes.js';
 import {
   FleetServiceService,
   GetFleetHealthResponse,
@@ -27,7 +28,6 @@ import { listChanges } from '../../connection/changes.js';
 import { type Connection, withProvisioner } from '../../connection/connect.js';
 import { extra, extraTimeoutMs } from '../../connection/extra.js';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { needsOperator } from '../../presentation/describe/attention.js';
 import { jsonDocument } from '../../presentation/json/print.js';
 import { type Extra, listed } from '../../presentation/status/extras.js';
 import { type StatusExtras, statusLines } from '../../presentation/status/lines.js';

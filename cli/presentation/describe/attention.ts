@@ -1,21 +1,22 @@
 // Describes the nodes and rollouts that need an operator, for the commands and the dashboard.
 
+import { isFirstFailureOf } from '../../../shared/attention/change-causes.js';
+import { examples } from '../../../shared/attention/examples.js';
 import type { Change, NodeNames } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { type Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { shortRevision, withoutSecrets } from '../../../shared/model/profiles-revision.js';
+import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted, joinSentences } from '../../../shared/text.js';
 import { changeName, undoCaution, undoChangeCommand } from './changes.js';
+
+export { examples };
 
 /** Each list has the newest first, and is undefined if it is unknown. */
 export interface History {
   readonly changes?: readonly Change[] | undefined;
   readonly rollouts?: readonly Rollout[] | undefined;
 }
-
-const shownNames = 3;
 
 export const failedProfile = {
   title: 'New machines still receive the failed profile.',
@@ -58,18 +59,6 @@ export function undoAdviceFor(
   return `To undo ${name}, run "${command}". ${undoCaution((rollout ?? change)?.undoFailedOn)}`.trimEnd();
 }
 
-/** Returns true if the machines have the finding because their first configuration has failed with the change's content. */
-export function isFirstFailureOf(
-  { revision, machines }: Change,
-  { code, origin = '' }: Pick<Finding, 'code' | 'origin'>,
-  identities: readonly string[],
-): boolean {
-  if (withoutSecrets(origin) === revision) return true;
-  // A machine that is retried after an unrelated change fails with that change's revision.
-  const names = machines?.failures.map(({ identity }) => identity) ?? [];
-  return code === 'PROVISIONING_FAILED' && identities.every((name) => names.includes(name));
-}
-
 /** Returns sentences about what a change has done besides updating nodes: its waiting machines, freezes and unreviewed nodes. */
 export function changeEffects({ machines, frozen, unfrozen, leftOut }: Change): string[] {
   const { failed = 0, failures = [], awaited = 0, unfinished = 0, configured = 0 } = machines ?? {};
@@ -93,16 +82,4 @@ export function changeEffects({ machines, frozen, unfrozen, leftOut }: Change): 
 function revertCommand({ undoChange, undoRevision }: Rollout): string | undefined {
   if (undoChange) return undoChangeCommand(undoChange);
   return undoRevision && `slipway apply --revision ${printable(shortRevision(undoRevision))}`;
-}
-
-/** An older provisioner does not decide this, so all of its stopped rollouts count. */
-export function needsOperator({ state, needsFollowUp, servesFailedProfile }: Rollout): boolean {
-  return (needsFollowUp ?? state === RolloutState.STOPPED) || servesFailedProfile === true;
-}
-
-/** Returns, for example, `a, b, c and 4 more`. */
-export function examples(names: readonly string[], total: number): string {
-  const shown = names.slice(0, shownNames);
-  const more = total > shown.length ? ` and ${(total - shown.length).toLocaleString('en')} more` : '';
-  return printable(shown.join(', ')) + more;
 }

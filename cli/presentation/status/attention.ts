@@ -1,31 +1,20 @@
-// Lists what needs an operator, for `slipway status` and the dashboard. One cause makes one entry, so nodes appear
-// under the problem, the change or the rollout that has caused their findings.
+// Describes each cause that needs an operator, for `slipway status` and the dashboard.
 
-import type { Change, ListChangesResponse } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import { type AttentionCause, findAttention, type SiteReport } from '../../../shared/attention/attention.js';
+import type { ChangeCause, RolloutCause } from '../../../shared/attention/change-causes.js';
+import type { ListChangesResponse } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import type { FindingGroup } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import {
-  type ListRolloutsResponse,
-  type Rollout,
-  RolloutOperation,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+import type { ListRolloutsResponse } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { shortChange } from '../../../shared/model/change-id.js';
-import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { counted, joinSentences } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
-import {
-  changeEffects,
-  examples,
-  failedChangeAdvice,
-  failedProfile,
-  isFirstFailureOf,
-  needsOperator,
-} from '../describe/attention.js';
+import { changeEffects, examples, failedChangeAdvice, failedProfile } from '../describe/attention.js';
 import { changeName } from '../describe/changes.js';
 import { isFreeze } from '../describe/findings.js';
 import { isDeliberateStop, rolloutTitle, stopCause, totalsOf } from '../describe/rollouts.js';
@@ -34,7 +23,7 @@ import { sentence } from '../text/sentence.js';
 import { formatClock } from '../text/time.js';
 import type { View } from '../text/view.js';
 import { type Extra, listed } from './extras.js';
-import { type Entry, serviceEntries } from './services.js';
+import { type Entry, serviceEntry } from './services.js';
 
 export interface Lists {
   readonly health?: Extra<GetFleetHealthResponse>;
@@ -55,37 +44,17 @@ export interface Attention {
 const shownOutput = 5;
 
 export function attentionOf(status: GetStatusResponse, lists: Lists, view: View): Attention {
-  const health = listed(lists.health);
-  const rollouts = listed(lists.rollouts)?.rollouts;
-  const changes = listed(lists.changes)?.changes ?? [];
-  // A provisioner before 0.6.0 does not group the findings by cause.
-  const groups = new Set(health?.causes.length ? health.causes : health?.findings);
-  // The findings and the rollouts say more than these problems, and appear sooner.
-  const replaced = [health && 'NODE_CREDENTIALS', rollouts && 'ROLLOUT_UNRESOLVED'];
-  const entries = [
-    ...serviceEntries(status, listed(lists.webhooks), view)
-      .filter(({ code }) => !replaced.includes(code))
-      .map((entry) =>
-        withNodes(
-          entry,
-          take(groups, (group) => originOf(group) === entry.code),
-        ),
-      ),
-    ...changeEntries(changes, rollouts ?? [], groups, view),
-  ];
-  const machines = waitingMachines(status, listed(lists.pending));
-  const isListedMachine = ({ first, identities }: FindingGroup) =>
-    first?.origin === 'APPROVAL_REQUIRED' && identities.every((name) => machines.includes(name));
-  const others = [...groups].filter((group) => !isListedMachine(group));
-  const problems = merged(
-    others.filter(({ severity }) => severity !== 'INFO'),
-    ({ code, first }) => `${code} ${first?.reason}`,
-  );
-  entries.push(...problems.map(groupEntry), ...machinesEntry(machines));
-  return {
-    entries: entries.sort((a, b) => Number(b.isSevere) - Number(a.isSevere)),
-    notes: merged(others.filter(({ severity }) => severity === 'INFO')),
+  const report = {
+    status,
+    health: listed(lists.health),
+    pending: listed(lists.pending),
+    rollouts: listed(lists.rollouts),
+    changes: listed(lists.changes),
+    webhooks: listed(lists.webhooks),
   };
+  const { causes, notes } = findAttention(report, view.now);
+  const entries = causes.map((cause) => entryOf(cause, report, view));
+  return { entries: entries.sort((a, b) => Number(b.isSevere) - Number(a.isSevere)), notes };
 }
 
 /** Returns why the entries may be incomplete, so that an empty list is not mistaken for a healthy site. */
@@ -112,75 +81,23 @@ export function describeNote(group: FindingGroup): string {
   return `${describeGroup(group)} (${node}${joinLines(first.details)})`;
 }
 
-/** Removes and returns the selected groups. */
-function take(groups: Set<FindingGroup>, isSelected: (group: FindingGroup) => boolean): FindingGroup[] {
-  const taken = [...groups].filter(isSelected);
-  for (const group of taken) groups.delete(group);
-  return merged(taken);
-}
-
-function originOf({ code, first }: FindingGroup): string {
-  return first?.origin ?? code;
-}
-
-function merged(groups: readonly FindingGroup[], keyOf = ({ code }: FindingGroup) => code): FindingGroup[] {
-  const byKey = new Map<string, FindingGroup>();
-  for (const group of groups) {
-    const other = byKey.get(keyOf(group));
-    const identities = [...(other?.identities ?? []), ...group.identities];
-    byKey.set(keyOf(group), { ...(other ?? group), count: group.count + (other?.count ?? 0), identities });
+function entryOf(cause: AttentionCause, report: SiteReport, view: View): Entry {
+  switch (cause.topic) {
+    case 'SERVICE':
+      return withNodes(serviceEntry(cause, report, view), cause.groups);
+    case 'CHANGE':
+      return failedMachinesEntry(cause, view);
+    case 'ROLLOUT':
+      return rolloutEntry(cause, view);
+    case 'NODES':
+      return groupEntry(cause.group);
+    case 'MACHINES':
+      return machinesEntry(cause.names);
   }
-  return [...byKey.values()];
 }
 
-function changeEntries(
-  changes: readonly Change[],
-  rollouts: readonly Rollout[],
-  groups: Set<FindingGroup>,
-  view: View,
-): Entry[] {
-  const hasFailedUpdate = ({ revision }: Change) =>
-    rollouts.some((each) => each.servesFailedProfile && withoutSecrets(each.revision) === revision);
-  const failed: Entry[] = [];
-  // Each entry takes its groups, so a machine counts only against the latest change that has failed on it.
-  for (const change of changes)
-    if (!hasFailedUpdate(change) && servesFailedMachines(change, changes[0], groups))
-      failed.push(failedMachinesEntry(change, rollouts, groups, view));
-  // Resuming the rollout of such a change would spread its content.
-  const open = rollouts.filter(
-    (each) => needsOperator(each) && !failed.some(({ code }) => code === each.change),
-  );
-  return [...failed, ...rolloutEntries(open, changes, groups, view)];
-}
-
-/** Returns true if the change has failed on waiting machines, and new ones still receive its content. */
-function servesFailedMachines(
-  change: Change,
-  latest: Change | undefined,
-  groups: Set<FindingGroup>,
-): boolean {
-  if (!change.machines?.failed || change.undoneBy !== '') return false;
-  if (change.undoRevision !== '') return true;
-  // The provisioner advises no undo for the first change of a site, or once a later change has kept the failed content.
-  return [...groups].some(
-    (group) => withoutSecrets(group.first?.origin ?? '') === latest?.revision && failedWith(change, group),
-  );
-}
-
-function failedWith(change: Change, { code, first, identities }: FindingGroup): boolean {
-  return isFirstFailureOf(change, { code, origin: first?.origin }, identities);
-}
-
-function failedMachinesEntry(
-  change: Change,
-  rollouts: readonly Rollout[],
-  groups: Set<FindingGroup>,
-  view: View,
-): Entry {
-  const rollout = rollouts.find(({ id }) => id === change.rollout);
-  const hasStopped = rollout !== undefined && needsOperator(rollout);
-  const own = take(groups, (group) => failedWith(change, group) || (hasStopped && group.code === 'OUTDATED'));
-  const failure = own.find(isCritical) ?? own.find(({ code }) => code !== 'OUTDATED');
+function failedMachinesEntry({ change, rollout, groups }: ChangeCause, view: View): Entry {
+  const failure = groups.find(isCritical) ?? groups.find(({ code }) => code !== 'OUTDATED');
   const { details, output } = firstCause(failure);
   const when = change.startedAt ? `, applied at ${formatClock(change.startedAt, view)},` : '';
   return {
@@ -191,7 +108,7 @@ function failedMachinesEntry(
     details: [
       failedProfile.title,
       ...(failure ? [] : changeEffects(change)),
-      ...own.map((group) => sentence(describeGroup(group))),
+      ...groups.map((group) => sentence(describeGroup(group))),
       ...details,
     ],
     output,
@@ -200,36 +117,6 @@ function failedMachinesEntry(
       failedChangeAdvice(change),
     ),
   };
-}
-
-/** Updates that have failed with the same revision share the entry of the latest one. */
-function rolloutEntries(
-  open: readonly Rollout[],
-  changes: readonly Change[],
-  groups: Set<FindingGroup>,
-  view: View,
-): Entry[] {
-  const causeOf = ({ id, revision, servesFailedProfile }: Rollout) => (servesFailedProfile && revision) || id;
-  return open.flatMap((rollout) => {
-    const related = open.filter((each) => causeOf(each) === causeOf(rollout));
-    if (related[0] !== rollout) return [];
-    const origins = related.flatMap(originsOf);
-    const own = take(groups, (group) => origins.includes(originOf(group)));
-    // A mistake in a template also blocks the updates of the other nodes.
-    const reasons = own.map(({ first }) => first?.reason);
-    const blocked = take(
-      groups,
-      ({ code, first }) => code === 'UPDATE_BLOCKED' && reasons.includes(first?.reason),
-    );
-    const change = changes.find(({ id }) => id === rollout.change);
-    return rolloutEntry(rollout, change, [...own, ...blocked], view);
-  });
-}
-
-/** An update that has stopped also leaves its other nodes outdated, and new machines fail with its profile. */
-function originsOf({ id, operation, revision, servesFailedProfile }: Rollout): string[] {
-  if (operation !== RolloutOperation.UPDATE) return [id];
-  return [id, 'OUTDATED', ...(servesFailedProfile ? [revision] : [])];
 }
 
 function withNodes(entry: Entry, groups: readonly FindingGroup[]): Entry {
@@ -241,12 +128,7 @@ function isCritical(group: FindingGroup | undefined): boolean {
   return group?.severity === 'CRITICAL';
 }
 
-function rolloutEntry(
-  rollout: Rollout,
-  change: Change | undefined,
-  groups: readonly FindingGroup[],
-  view: View,
-): Entry {
+function rolloutEntry({ rollout, change, groups }: RolloutCause, view: View): Entry {
   const { id, failed, servesFailedProfile, endedAt, advice } = rollout;
   const hasFailed = failed > 0 || servesFailedProfile === true || change?.result === ChangeResult.FAILED;
   const name = change ? `Change ${changeName(change)}` : rolloutTitle(rollout);
@@ -293,22 +175,8 @@ function firstCause(group: FindingGroup | undefined): Required<Pick<Entry, 'deta
   };
 }
 
-/** A claim on a bound name is a finding of that node instead, and closed enrolment has its own entry. */
-function waitingMachines(
-  { nodeKeys }: GetStatusResponse,
-  response: ListPendingMachinesResponse | undefined,
-): string[] {
-  return (response?.machines ?? [])
-    .filter(
-      ({ boundKey, refusal }) =>
-        !boundKey && !(nodeKeys?.enrolmentClosed && refusal?.reason === 'ENROLMENT_CLOSED'),
-    )
-    .map(({ refusal }) => refusal?.identity ?? '');
-}
-
-function machinesEntry(names: readonly string[]): Entry[] {
-  if (names.length === 0) return [];
+function machinesEntry(names: readonly string[]): Entry {
   const title = `${counted(names.length, 'machine')} waiting for approval: ${examples(names, names.length)}.`;
   const advice = 'Run "slipway identity pending", which shows how to approve each';
-  return [{ topic: 'MACHINES', code: 'APPROVAL_REQUIRED', isSevere: false, title, details: [], advice }];
+  return { topic: 'MACHINES', code: 'APPROVAL_REQUIRED', isSevere: false, title, details: [], advice };
 }

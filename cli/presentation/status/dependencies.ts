@@ -1,5 +1,6 @@
 // Formats the lines of `slipway status` for the provisioner's components and dependencies.
 
+import { expiryWarningMs } from '../../../shared/attention/faults.js';
 import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import type {
   BreakerStatus,
@@ -130,9 +131,6 @@ export function webhookLines(response: ListWebhooksResponse | undefined): Styled
   });
   return failing.length === webhooks.length ? lines : [...lines, `${webhooks.length - failing.length} ok`];
 }
-
-/** Credentials that expire within this time are highlighted. */
-const expiryWarningMs = 7 * 86_400_000;
 
 function colon(text: string): string {
   return text === '' ? '' : `: ${summariseLines(text)}`;

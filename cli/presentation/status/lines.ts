@@ -1,5 +1,6 @@
 // Formats `slipway status`, starting with whether the site is well. Problems are also clear without colour.
 
+import { needsOperator } from '../../../shared/attention/change-causes.js';
 import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
 import type {
   GetFleetHealthResponse,
@@ -17,7 +18,7 @@ import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollout
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { assessmentNotes } from '../describe/assessment.js';
-import { changeEffects, needsOperator } from '../describe/attention.js';
+import { changeEffects } from '../describe/attention.js';
 import { changeName, styledChangeResult } from '../describe/changes.js';
 import { adviceLine, healthCounts } from '../describe/findings.js';
 import { outcomeName } from '../describe/outcomes.js';

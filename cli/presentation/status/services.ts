@@ -1,11 +1,17 @@
 // Describes the faults of the site's services, with one entry for each.
 
+import type { SiteReport } from '../../../shared/attention/attention.js';
+import type { Fault, FaultKind } from '../../../shared/attention/faults.js';
+import {
+  informativeFaults,
+  isSevereCause,
+  type ServiceCause,
+} from '../../../shared/attention/service-causes.js';
 import type { SiteProblem } from '../../../shared/gen/slipway/provisioner/v1/problems.js';
 import type {
   GetStatusResponse,
   PauseStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { summariseLines } from '../text/multiline.js';
 import { sentence } from '../text/sentence.js';
@@ -39,17 +45,6 @@ export interface Entry {
   readonly advice: string;
 }
 
-/** The lines of a component, whose highlighted ones are a fault. */
-interface Component {
-  /** The first one names the fault. */
-  readonly kinds: readonly [string, ...string[]];
-  readonly lines: readonly StyledText[];
-  /** Whether the lines replace or follow the message of a listed problem. By default, they are omitted. */
-  readonly effect?: 'REPLACE' | 'ADD';
-  /** Applies if the provisioner lists no such problem. */
-  readonly advice?: string;
-}
-
 /** By the kind of a problem, or of a fault that only a component's state shows. */
 const titles: Readonly<Record<string, string>> = {
   CREDENTIAL_EXPIRY: 'A credential expires soon.',
@@ -77,6 +72,8 @@ const titles: Readonly<Record<string, string>> = {
   WEBHOOK_FAILING: 'A webhook is failing.',
   EVENTS_LOST: 'Events are not being stored.',
   QUEUE_FULL: 'The queue is full.',
+  PAUSED: 'Provisioning is paused.',
+  NOT_READY: 'The provisioner is not ready.',
 };
 
 /** Replaces the title if the problem is critical. */
@@ -96,46 +93,31 @@ export function isFirstStep({ code, isSevere }: Entry): boolean {
   return !isSevere && code in firstStepTitles;
 }
 
-const checkLog = "Check the provisioner's log.";
-const credentialKinds = ['CREDENTIAL_EXPIRY', 'SIGNER_UNAVAILABLE', 'FILE_INVALID'];
+/** Applies if the provisioner lists no problem for the fault. */
+const faultAdvice: Readonly<Record<string, string>> = {
+  PAUSED: 'To continue, run `slipway resume`.',
+  MEMBER_DOWN: 'Start the member or check its log. `slipway cluster` has the details.',
+  ENROLMENT_CLOSED: 'Check the bindings, then run `slipway identity open`.',
+  QUEUE_FULL: 'Increase queue_limit or workers.',
+  WEBHOOK_FAILING: 'Fix the receiver. If it rejects one event, run `slipway webhooks skip NAME`.',
+} satisfies Partial<Record<FaultKind, string>>;
 
-/** A provisioner older than 0.4.0 lists no problems, so only its components show its faults. */
-export function serviceEntries(
-  status: GetStatusResponse,
-  webhooks: ListWebhooksResponse | undefined,
-  view: View,
-): Entry[] {
-  const { problems = [] } = status.siteProblems ?? {};
-  const entries = [...pauseEntry(status.pause, view), ...problemEntries(problems)];
-  // A halted copy's other faults follow from that.
-  if (problems.some(({ kind }) => kind === 'ORIGINAL_RUNNING')) return entries;
-  for (const { kinds, lines, effect, advice = checkLog } of componentsOf(status, webhooks, view)) {
-    const faults = lines.filter(isHighlighted);
-    const isListed = problems.some(({ kind }) => kinds.includes(kind));
-    if (faults.length === 0 || (isListed && effect === undefined)) continue;
-    const details = faults.map((line) => sentence(plainText(line)));
-    const isSevere = faults.some(({ style }) => style === 'bad');
-    const problem = entries.find(({ code }) => kinds.includes(code));
-    if (problem === undefined) {
-      const [code] = kinds;
-      entries.push({ topic: 'SERVICE', code, isSevere, title: titles[code] ?? '', details, advice });
-    } else {
-      entries[entries.indexOf(problem)] = {
-        ...problem,
-        isSevere: problem.isSevere || isSevere,
-        details: effect === 'REPLACE' ? details : [...problem.details, ...details],
-      };
-    }
-  }
-  // A provisioner that is not ready usually has a problem that says why.
-  if (status.ready || entries.some(({ code, isSevere }) => isSevere && code !== 'WEBHOOK_FAILING'))
-    return entries;
-  const details = [sentence(printable(status.notReadyBecause))];
-  const title = 'The provisioner is not ready.';
-  return [
-    { topic: 'SERVICE', code: 'NOT_READY', isSevere: true, title, details, advice: checkLog },
-    ...entries,
-  ];
+export function serviceEntry(cause: ServiceCause, report: SiteReport, view: View): Entry {
+  const { code, problems } = cause;
+  const [problem] = problems;
+  const faults = informativeFaults(cause);
+  // The faults of one component have the same lines.
+  const faultDetails = new Set(faults.flatMap((fault) => describeFault(fault, report, view)));
+  // A component's lines replace the message of its own problem.
+  const shownProblems = faults.some(({ kind }) => kind === code) ? [] : problems;
+  return {
+    topic: 'SERVICE',
+    code: printable(code),
+    isSevere: isSevereCause(cause),
+    title: titleOf(code, problem?.severity),
+    details: [...shownProblems.map(describeProblem), ...faultDetails],
+    advice: printable(problem?.advice ?? faultAdvice[code] ?? "Check the provisioner's log."),
+  };
 }
 
 /** Returns true for a line in the style of a fault or a warning. */
@@ -143,85 +125,74 @@ export function isHighlighted(line: StyledText): line is Exclude<StyledText, str
   return typeof line !== 'string' && (line.style === 'bad' || line.style === 'busy');
 }
 
-function componentsOf(
-  status: GetStatusResponse,
-  webhooks: ListWebhooksResponse | undefined,
-  view: View,
-): Component[] {
-  const { profiles, breaker, discoveries, credentials, log, queue } = status;
-  const profileLines = profilesLines(profiles, view);
-  return [
-    {
-      kinds: ['MEMBER_DOWN'],
-      lines: clusterFaults(status),
-      effect: 'REPLACE',
-      advice: 'Start the member or check its log. `slipway cluster` has the details.',
-    },
-    {
-      kinds: ['ENROLMENT_CLOSED'],
-      lines: [nodeKeysLine(status)],
-      advice: 'Check the bindings, then run `slipway identity open`.',
-    },
-    profiles?.problem
-      ? { kinds: ['PROFILES_INVALID'], lines: profileLines, effect: 'REPLACE' }
-      : { kinds: ['NO_REVISION'], lines: profileLines },
-    { kinds: ['HELPER_FAILING'], lines: [breakerLine(breaker, view)], effect: 'REPLACE' },
-    { kinds: ['DISCOVERY_UNREACHABLE'], lines: discoveries.flatMap((each) => discoveryLines(each, view)) },
-    { kinds: ['EVENTS_LOST', 'STORE_UNWRITABLE'], lines: logLines(log), effect: 'ADD' },
-    { kinds: ['QUEUE_FULL'], lines: [queueLine(queue)], advice: 'Increase queue_limit or workers.' },
-    {
-      kinds: ['WEBHOOK_FAILING'],
-      lines: webhookLines(webhooks),
-      effect: 'REPLACE',
-      advice: 'Fix the receiver. If it rejects one event, run `slipway webhooks skip NAME`.',
-    },
-    ...credentials.map((each): Component => {
-      const ifUsable = each.message === '' ? 'CREDENTIAL_EXPIRY' : 'FILE_INVALID';
-      const kind = each.usable ? ifUsable : 'SIGNER_UNAVAILABLE';
-      return { kinds: [kind, ...credentialKinds], lines: [credentialLine(each, view)] };
-    }),
-  ];
+/** @param severity undefined if the provisioner lists no problem */
+function titleOf(kind: string, severity: string | undefined): string {
+  const expiredTitle = severity === 'CRITICAL' ? expiredTitles[kind] : undefined;
+  const firstStepTitle = severity === 'WARNING' ? firstStepTitles[kind] : undefined;
+  return expiredTitle ?? firstStepTitle ?? titles[kind] ?? 'The site has a problem.';
 }
 
-/** A member's problem is only a warning while every node has an owner. */
-function clusterFaults({ cluster, siteProblems }: GetStatusResponse): StyledText[] {
+function describeProblem({ message, members }: SiteProblem): string {
+  const reporters = members.length > 0 ? ` (reported by ${printable(members.join(', '))})` : '';
+  return sentence(summariseLines(message) + reporters);
+}
+
+function describeFault(fault: Fault, report: SiteReport, view: View): string[] {
+  return componentLines(fault, report, view)
+    .filter(isHighlighted)
+    .map((line) => sentence(plainText(line)));
+}
+
+/** Returns the lines of the fault's component, of which the highlighted ones describe the fault. */
+function componentLines(
+  { kind, subject }: Fault,
+  { status, webhooks }: SiteReport,
+  view: View,
+): StyledText[] {
+  switch (kind) {
+    case 'PAUSED':
+      return pauseLines(status.pause, view);
+    case 'NOT_READY':
+      return [{ text: printable(status.notReadyBecause), style: 'bad' }];
+    case 'MEMBER_DOWN':
+      return memberLines(status);
+    case 'ENROLMENT_CLOSED':
+      return [nodeKeysLine(status)];
+    case 'PROFILES_INVALID':
+    case 'NO_REVISION':
+      return profilesLines(status.profiles, view);
+    case 'HELPER_FAILING':
+      return [breakerLine(status.breaker, view)];
+    case 'DISCOVERY_UNREACHABLE':
+      return status.discoveries.flatMap((each) => discoveryLines(each, view));
+    case 'EVENTS_LOST':
+      return logLines(status.log);
+    case 'QUEUE_FULL':
+      return [queueLine(status.queue)];
+    case 'WEBHOOK_FAILING':
+      return webhookLines(webhooks);
+    case 'CREDENTIAL_EXPIRY':
+    case 'SIGNER_UNAVAILABLE':
+    case 'FILE_INVALID':
+      return status.credentials
+        .filter(({ name }) => name === subject)
+        .map((each) => credentialLine(each, view));
+  }
+}
+
+function memberLines({ cluster, siteProblems }: GetStatusResponse): StyledText[] {
   if (cluster === undefined) return [];
-  const members = cluster.members.flatMap((member): StyledText[] => {
+  const members = cluster.members.flatMap((member) => {
     // The site's problems include those of each member that has answered.
     const cause = siteProblems && member.status ? undefined : problemOf(member);
-    return cause === undefined ? [] : [{ text: `${printable(member.name)}: ${cause}`, style: 'busy' }];
+    return cause === undefined ? [] : [`${printable(member.name)}: ${cause}`];
   });
-  return [...members, ...unownedNote(cluster).map((text): StyledText => ({ text, style: 'bad' }))];
+  return [...members, ...unownedNote(cluster)].map((text) => ({ text, style: 'bad' }));
 }
 
-/** Problems of one kind with one remedy share an entry, such as the secrets of a missing directory. */
-function problemEntries(mostSevereFirst: readonly SiteProblem[]): Entry[] {
-  const entries = new Map<string, Entry>();
-  for (const { kind, severity, message, members, advice } of mostSevereFirst) {
-    const expiredTitle = severity === 'CRITICAL' ? expiredTitles[kind] : undefined;
-    const firstStepTitle = severity === 'WARNING' ? firstStepTitles[kind] : undefined;
-    const reporters = members.length > 0 ? ` (reported by ${printable(members.join(', '))})` : '';
-    const entry = entries.get(kind + advice) ?? {
-      topic: 'SERVICE',
-      code: printable(kind),
-      isSevere: severity !== 'WARNING',
-      title: expiredTitle ?? firstStepTitle ?? titles[kind] ?? 'The site has a problem.',
-      details: [],
-      advice: printable(advice),
-    };
-    const details = [...entry.details, sentence(summariseLines(message) + reporters)];
-    entries.set(kind + advice, { ...entry, details });
-  }
-  return [...entries.values()];
-}
-
-function pauseEntry(pause: PauseStatus | undefined, view: View): Entry[] {
-  if (pause?.paused !== true) return [];
+function pauseLines(pause: PauseStatus | undefined, view: View): StyledText[] {
+  if (pause === undefined) return [];
   const by = pause.by === '' ? '' : ` by ${printable(pause.by)}`;
   const message = pause.message === '' ? '' : `: ${printable(pause.message)}`;
-  const details = [sentence(`Paused${by} ${formatSince(pause.since, view)}${message}`)];
-  const advice = 'To continue, run `slipway resume`.';
-  return [
-    { topic: 'SERVICE', code: 'PAUSED', isSevere: false, title: 'Provisioning is paused.', details, advice },
-  ];
+  return [{ text: `Paused${by} ${formatSince(pause.since, view)}${message}`, style: 'busy' }];
 }
