@@ -351,15 +351,16 @@ export async function createApp(
       offer: (bundle, signal) => cluster.planPeers.offer(bundle, signal),
       rollouts,
     });
+    const api = [
+      ...services,
+      rolloutApi,
+      revisionService(publishing, log),
+      changeService(publishing?.changes, log),
+      secretService(publishing?.secrets, log),
+    ];
     server = await startServer({
       listen: config.listen,
-      services: [
-        ...services,
-        rolloutApi,
-        revisionService(publishing, log),
-        changeService(publishing?.changes, log),
-        secretService(publishing?.secrets, log),
-      ],
+      services: api,
       ...(trust.tls && {
         credentials: trust.tls.serverCredentials,
         authenticator:
@@ -388,7 +389,11 @@ export async function createApp(
     void rollouts.watch();
     void publishing?.changes.watch();
     void reportRollouts(rolloutApi.attention, metrics, clock, stopping.signal);
-    watchProblems(config, { ...probes, lineage, provisioner, cluster, trust, clock, log }, stopping.signal);
+    watchProblems(
+      config,
+      { ...probes, lineage, provisioner, cluster, trust, services: api, clock, log },
+      stopping.signal,
+    );
   } catch (error) {
     await stop();
     throw error;

@@ -15,6 +15,7 @@ import { laterUsed, operatorCertificateSchema } from '../model/operator-certific
 import { noLogId } from '../model/restored.js';
 import { announcedSchema } from '../monitoring/problems/announcer.js';
 import { lastBackupSchema } from '../monitoring/problems/backup-probe.js';
+import { fleetAnnouncementsSchema } from '../monitoring/problems/fleet-announcer.js';
 import { revocationSchema } from '../operator/revocations.js';
 import type { KeyedRow } from '../state/store/keyed-rows.js';
 import { type SiteKey, type SpaceName, siteSpace } from '../state/store/keyed-store.js';
@@ -59,6 +60,8 @@ const spaceRules: Readonly<Record<Exclude<SpaceName, typeof siteSpace>, SpaceRul
 
 export const siteRules: Readonly<Record<SiteKey, SpaceRule>> = {
   'approved-cas': merged(approvalsSchema, laterApprovals),
+  // The announced causes must agree with the backup's events.
+  attention: fromBackup(fleetAnnouncementsSchema),
   // The backup's deliveries have digests under this key.
   'digest-key': fromBackup(z.string()),
   // A store without this entry would be open.

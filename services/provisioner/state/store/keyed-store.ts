@@ -28,6 +28,7 @@ export const callersSpace = 'operator-certificates' satisfies SpaceName;
 
 export type SiteKey =
   | 'approved-cas'
+  | 'attention'
   | 'digest-key'
   | 'enrolment'
   | 'last-backup'
