@@ -1,6 +1,10 @@
 // Starts the periodic tasks that detect and announce the site's problems.
 
 import { repeat } from '../../../shared/async/repeat.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import { toSiteAttention } from '../api/attention/convert-attention.js';
+import { readSiteReport } from '../api/attention/site-report.js';
 import type { ProvisionerConfig } from '../config.js';
 import type { ProfileSource } from '../content/profiles/profile-source.js';
 import type { PresenceProbe } from '../cycle/node-client/presence.js';
@@ -9,9 +13,10 @@ import { type IssuedTokens, maxIssuedTokens } from '../identity/tokens/issued-to
 import type { EventSink } from '../model/event.js';
 import { partitionCount } from '../model/partition.js';
 import type { Runtime } from '../model/runtime.js';
-import { ProblemAnnouncer } from '../monitoring/problems/announcer.js';
 import type { BackupProbe } from '../monitoring/problems/backup-probe.js';
 import type { ExpiryProbe } from '../monitoring/problems/expiry-probe.js';
+import { viewIntervalMs } from '../monitoring/problems/fleet-announcer.js';
+import { SiteAnnouncer } from '../monitoring/problems/site-announcer.js';
 import { type SizeLimit, sizeLimits } from '../monitoring/problems/size-limits.js';
 import type { StoreProbe } from '../monitoring/problems/store-probe.js';
 import type { HealthCache } from '../monitoring/selection/health-cache.js';
@@ -46,6 +51,8 @@ export interface ProblemContext extends Pick<Runtime, 'clock' | 'log'> {
   readonly webhooks: Webhooks;
   readonly cluster: OpenCluster;
   readonly trust: Trust;
+  /** The API, with the cluster's routing. */
+  readonly services: readonly ServedService[];
 }
 
 /** These problems stop the webhooks, so they are posted to chat directly. */
@@ -56,12 +63,13 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
   const { provisioner, expiries, storeProbe, webhooks, cluster, trust, clock, log } = context;
   const { overview, events } = provisioner;
   const report = (err: unknown) => {
-    if (err instanceof StoreError || signal.aborted) return;
+    // The store and the API's handlers log their own failures.
+    if (err instanceof StoreError || err instanceof RpcError || signal.aborted) return;
     log.error({ event: 'problem_check_failed', err }, "cannot check the site's problems");
   };
   const every = (everyMs: number, task: () => Promise<unknown>) =>
     void repeat({ clock, signal }, { everyMs }, () => task().catch(report));
-  const announcer = new ProblemAnnouncer({
+  const announcer = new SiteAnnouncer({
     store: storeProbe.keyed,
     member: config.member?.name ?? '',
     isLive: (name) =>
@@ -88,9 +96,14 @@ export function watchProblems(config: ProvisionerConfig, context: ProblemContext
   }
   // The metrics and the problems cannot wait for this.
   every(5_000, () => provisioner.health.current());
-  every(5_000, () => announcer.announce());
+  every(5_000, () => announcer.announceProblems());
+  every(viewIntervalMs, async () => {
+    const siteReport = await readSiteReport(context.services, config.publish);
+    // A stopping member has a partial view, and may no longer be able to store its events.
+    if (!signal.aborted) await announcer.announceAttention(toSiteAttention(siteReport, clock.now()));
+  });
   every(5_000, async () => {
-    announcer.observe(overview.status().problems);
+    announcer.observeProblems(overview.status().problems);
     // In a database outage, no member has a lease, so each webhook's last owner posts.
     const assigned = webhooks.all.filter(({ name }) => cluster.webhooks.isAssigned(name));
     const failures = announcer.started.filter(({ kind }) => directKinds.includes(kind));

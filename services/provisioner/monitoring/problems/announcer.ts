@@ -18,11 +18,22 @@ export interface AnnouncerOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly isLive: (member: string) => boolean;
 }
 
+export interface ObservedProblem extends SiteProblem {
+  /** True for an unlisted fault, which has the delay of a routine kind and never escalates. */
+  readonly isFault?: boolean;
+  /** True if it only continues an earlier announcement. */
+  readonly cannotStart?: boolean;
+  /** The subjects that have the same cause. It continues the announcement of the first one that has any. */
+  readonly aliases?: readonly string[];
+}
+
 /** Times are monotonic milliseconds. */
 interface Tracked {
   readonly problem: SiteProblem;
   readonly since: number;
   readonly seenAt: number;
+  /** How long the problem must last before it starts. */
+  readonly delayMs: number;
   /** How long the problem must be absent before it ends. */
   readonly quietMs: number;
   /** The highest recent result of {@link levelOf}, and when it was last seen. */
@@ -30,7 +41,7 @@ interface Tracked {
 }
 
 const text = z.string();
-const problemSchema = z.object({
+export const problemSchema = z.object({
   kind: text,
   subject: text,
   severity: z.enum(severities),
@@ -42,16 +53,17 @@ export const announcedSchema = z
   .array(z.object({ problem: problemSchema, levels: z.array(z.tuple([text, z.number()])) }))
   .catch([]);
 
-/** A routine restart or edit causes these kinds briefly. */
+/** A routine restart, an edit or a change that undoes itself causes these kinds briefly. */
 const routineKinds: readonly string[] = [
   'DISCOVERY_UNREACHABLE',
   'LEASE_LAPSED',
   'MEMBER_DOWN',
   'MEMBERS_DIFFER',
+  'ROLLOUT_UNRESOLVED',
 ] satisfies ProblemKind[];
-const startDelayMs = { routine: 30_000, other: 4_000 } as const;
+export const startDelayMs = { routine: 30_000, other: 4_000 } as const;
 /** The quiet period grows each time that a problem returns within `maxMs`, which damps flapping. */
-const quiet = { initialMs: 30_000, factor: 10, maxMs: 3_600_000 } as const;
+export const quiet = { initialMs: 30_000, factor: 10, maxMs: 3_600_000 } as const;
 /** A member's problems outlast its restart. */
 const absentMemberMs = 5 * 60_000;
 const maxMessageBytes = 1_024;
@@ -62,6 +74,8 @@ export class ProblemAnnouncer {
   readonly #current = new Map<string, Tracked>();
   readonly #ended = new Map<string, Tracked>();
   readonly #memberSeenAt = new Map<string, number>();
+  /** The keys that the store had when it was last read. */
+  #storedKeys: ReadonlySet<string> = new Set();
 
   constructor(options: AnnouncerOptions) {
     this.#options = options;
@@ -73,19 +87,17 @@ export class ProblemAnnouncer {
     return [...this.#current.values()].filter(hasStarted).map((each) => each.problem);
   }
 
-  /** Debounces the current problems. Call it every few seconds. */
-  observe(problems: readonly SiteProblem[]): void {
+  /** Debounces the current problems. Call it every few seconds. If several have one key, the first counts. */
+  observe(problems: readonly ObservedProblem[]): void {
     const now = this.#options.clock.monotonic();
     for (const [key, { seenAt }] of this.#ended) if (now - seenAt > quiet.maxMs) this.#ended.delete(key);
-    for (const found of problems) {
+    const seen = new Set<string>();
+    for (const observed of problems) {
+      const found = { ...observed, subject: this.#subjectOf(observed) };
       const key = problemKey(found);
-      const problem = problemSchema.parse({ ...found, message: clip(found.message, maxMessageBytes) });
-      const last = this.#ended.get(key);
-      const quietMs = last ? Math.min(last.quietMs * quiet.factor, quiet.maxMs) : quiet.initialMs;
-      const [known, level] = [this.#current.get(key), levelOf(found)];
-      const keepsPeak = known && known.peak.level > level && now - known.peak.at < quiet.maxMs;
-      const peak = keepsPeak ? known.peak : { level, at: now };
-      this.#current.set(key, { since: now, quietMs, ...known, problem, peak, seenAt: now });
+      if (seen.has(key) || (found.cannotStart && !this.#storedKeys.has(key))) continue;
+      seen.add(key);
+      this.#current.set(key, this.#track(key, found, now));
     }
     for (const [key, tracked] of this.#current) {
       if (now - tracked.seenAt <= (hasStarted(tracked) ? tracked.quietMs : 0)) continue;
@@ -100,6 +112,7 @@ export class ProblemAnnouncer {
     const entry = siteEntry(store, 'problems', announcedSchema);
     const { value: before = [], version } = (await entry.read()) ?? {};
     const announced = new Map(before.map((each) => [problemKey(each.problem), each]));
+    this.#storedKeys = new Set(announced.keys());
     const changes: ProvisioningEvent[] = [];
     for (const [key, tracked] of this.#current) {
       const { problem, peak } = tracked;
@@ -126,6 +139,24 @@ export class ProblemAnnouncer {
     if (await entry.write(after, version)) for (const event of changes) events.publish(event);
   }
 
+  #track(key: string, found: ObservedProblem, now: number): Tracked {
+    const known = this.#current.get(key);
+    // A fault is polled less often, so it can be the stale trace of a listed problem that has just gone.
+    if (found.isFault && known && hasStarted(known)) return { ...known, seenAt: now };
+    const problem = problemSchema.parse({ ...found, message: clip(found.message, maxMessageBytes) });
+    const last = this.#ended.get(key);
+    const quietMs = last ? Math.min(last.quietMs * quiet.factor, quiet.maxMs) : quiet.initialMs;
+    const level = levelOf(found);
+    const keepsPeak = known && known.peak.level > level && now - known.peak.at < quiet.maxMs;
+    const peak = keepsPeak ? known.peak : { level, at: now };
+    return { since: now, quietMs, ...known, problem, peak, delayMs: startDelayOf(found), seenAt: now };
+  }
+
+  #subjectOf({ kind, subject, aliases = [] }: ObservedProblem): string {
+    const isTracked = (key: string) => this.#current.has(key) || this.#storedKeys.has(key);
+    return aliases.find((alias) => isTracked(problemKey({ kind, subject: alias }))) ?? subject;
+  }
+
   #mayStillSee(name: string): boolean {
     const { member, isLive, clock } = this.#options;
     const now = clock.monotonic();
@@ -136,11 +167,15 @@ export class ProblemAnnouncer {
   }
 }
 
-function hasStarted({ problem, since, seenAt }: Tracked): boolean {
-  return seenAt - since >= startDelayMs[routineKinds.includes(problem.kind) ? 'routine' : 'other'];
+function hasStarted({ since, seenAt, delayMs }: Tracked): boolean {
+  return seenAt - since >= delayMs;
+}
+
+function startDelayOf({ kind, isFault }: ObservedProblem): number {
+  return startDelayMs[isFault || routineKinds.includes(kind) ? 'routine' : 'other'];
 }
 
 /** A problem escalates with each higher severity, and at 10, 100 and 1,000 nodes and so on. */
-function levelOf({ severity, affected = 1 }: SiteProblem): number {
+export function levelOf({ severity, affected = 1 }: SiteProblem): number {
   return severities.indexOf(severity) + Math.floor(Math.log10(affected));
 }

@@ -31,8 +31,8 @@ export const defaultTypes: readonly string[] = eventTypesFor('chat');
 /** Returns false for a run or an update that finished without a failure or a refusal, and for a duplicate. */
 export function isNoteworthy(event: CloudEvent): boolean {
   const { outcome, state, reason, kind } = detailsOf(event);
-  // The breaker and the opening of enrolment have events of their own.
-  if (kind === 'HELPER_FAILING') return false;
+  // The breaker, a pause and the opening of enrolment have events of their own.
+  if (kind === 'HELPER_FAILING' || kind === 'PAUSED') return false;
   if (kind === 'ENROLMENT_CLOSED') return event.type === 'slipway.problem_started';
   if (state !== undefined && isWithdrawn(reason)) return false;
   const result = outcome ?? state;
