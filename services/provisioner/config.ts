@@ -359,6 +359,12 @@ const fields = {
     })
     .prefault({}),
   webhooks: webhooksField.describe('The HTTP receivers of events.'),
+  external_alerts: flag()
+    .default(false)
+    .describe(
+      "Declares that alerts on the metrics report the site's problems, so that `slipway config check` " +
+        'recommends no webhook.',
+    ),
 };
 
 type Features = Readonly<{ features: { jwt: boolean; ed25519: boolean; pki: boolean } }>;

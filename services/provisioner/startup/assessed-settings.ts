@@ -66,6 +66,7 @@ export const settingEffects: Effects<ProvisionerConfig> = {
   empty_store: 'NONE',
   events: 'NONE',
   expiry_files: 'NONE',
+  external_alerts: 'NONE',
   helper_breaker: 'NONE',
   helper_concurrency: 'NONE',
   helper_mode: 'NONE',
