@@ -26,6 +26,8 @@ export interface CheckResult {
   readonly warnings: readonly string[];
   /** The recommended settings that a site's provisioner lacks. Empty if there are problems. */
   readonly recommended: readonly RecommendedSetting[];
+  /** True if a site's provisioner has neither a webhook for problems nor alerts. False if there are problems. */
+  readonly lacksNotification: boolean;
   /** The error as the service would print it. Empty if there are no problems. */
   readonly message: string;
   /** The absolute path of the file, which may not exist. */
@@ -67,6 +69,7 @@ export async function checkConfiguration(
   const hasRecommendations = service === 'provisioner' && isOfSite && errors.length === 0;
   return {
     recommended: hasRecommendations ? await findLacking(path, env) : [],
+    lacksNotification: hasRecommendations && !(await reportsProblems(source)),
     problems: errors.flatMap((error) => error.problems),
     warnings,
     message: errors.map((error) => error.message).join('\n'),
@@ -81,6 +84,10 @@ async function findLacking(path: string, env: NodeJS.ProcessEnv): Promise<Recomm
   const file = readConfigFile({ path, namedBy: undefined });
   const { settings } = overlayEnvironment(file.settings, settingsOf(provisionerSchema), env, 'provisioner');
   return lackingSettings(settings);
+}
+
+async function reportsProblems(source: ConfigSource): Promise<boolean> {
+  return (await import('../../../services/provisioner/offline/notification.js')).reportsProblems(source);
 }
 
 function fileOfSiteHere(service: CheckedService): string | undefined {

@@ -9,6 +9,11 @@ import { type View, viewOf } from '../../presentation/text/view.js';
 import type { Terminal } from '../../terminal.js';
 import { type CheckedService, type CheckResult, checkConfiguration, checkedServices } from './check.js';
 
+const notificationAdvice = [
+  "Nobody is notified of the site's problems (see docs/guides/operate.md#problems in the Slipway package).",
+  'Add a webhook that asks for problem-started and problem-ended, or load the Prometheus alerts and set external_alerts: true.',
+];
+
 export function defineConfig(config: Command, terminal: Terminal): void {
   config
     .command('check')
@@ -22,7 +27,7 @@ export function defineConfig(config: Command, terminal: Terminal): void {
     .addHelpText(
       'after',
       '\nEnvironment variables apply as they do for the service. The service is not started.\n' +
-        "For a site's provisioner, it also lists the recommended settings that are missing, which does not change the exit code.\n" +
+        "For a site's provisioner, it also lists the recommended settings that are missing, and recommends a webhook or alerts if it has neither. That does not change the exit code.\n" +
         'Exit codes: 0 valid, 2 invalid.',
     )
     .action((service: CheckedService, file: string | undefined, options: { readonly json?: true }) =>
@@ -44,7 +49,9 @@ async function check(
     const { problems, warnings } = checked;
     const recommended = checked.recommended.map(({ setting, value, reason }) => ({ setting, value, reason }));
     const advice = recommended.length === 0 ? {} : { recommended };
-    terminal.out(jsonDocument({ ok: problems.length === 0, problems, warnings, ...advice }));
+    // Scripts take an absent `recommended` for a production site, and no fixed value settles this advice.
+    const notification = checked.lacksNotification ? { notification: notificationAdvice.join(' ') } : {};
+    terminal.out(jsonDocument({ ok: problems.length === 0, problems, warnings, ...advice, ...notification }));
   } else {
     const { results, errors } = formatCheckResult(service, checked, viewOf(terminal));
     terminal.out(results.map((line) => `${line}\n`).join(''));
@@ -61,7 +68,7 @@ export interface CheckOutput {
 /** Returns the lines for standard output (`results`) and standard error (`errors`). */
 function formatCheckResult(
   service: string,
-  { problems, warnings, message, found, recommended }: CheckResult,
+  { problems, warnings, message, found, recommended, lacksNotification }: CheckResult,
   view: View,
 ): CheckOutput {
   const warned = warnings.map((text) =>
@@ -75,6 +82,7 @@ function formatCheckResult(
     results: [
       colourise({ text: `ok: the ${service} configuration is valid${origin}`, style: 'good' }, view),
       ...recommendationLines(recommended),
+      ...(lacksNotification ? notificationAdvice : []),
     ],
     errors: warned,
   };

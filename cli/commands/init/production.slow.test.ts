@@ -35,7 +35,9 @@ test.each([[], ['--compose'], ['--kubernetes']])(
     });
     expect(await slipway(['config', 'check', 'provisioner', file])).toEqual({
       code: 0,
-      out: 'ok: the provisioner configuration is valid\n',
+      out: expect.stringMatching(
+        /^ok: the provisioner configuration is valid\nNobody is notified .*\nAdd a webhook .*\n$/,
+      ),
       err: '',
     });
     expect((await slipway(['profiles', 'check', '--strict', profiles])).code).toBe(0);

@@ -135,6 +135,11 @@ function urlProblem(url: string): string | undefined {
   }
 }
 
+/** Returns true if the webhook's filter passes the start of a problem. */
+export function asksForProblems({ types, outcomes }: WebhookSettings): boolean {
+  return outcomes.length === 0 && (types.length === 0 || types.includes('PROBLEM_STARTED'));
+}
+
 const variableReference = /\$\{\w+\}|\{\{/;
 
 export function webhookWarnings(webhooks: readonly WebhookSettings[]): string[] {
