@@ -3,7 +3,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { UnsecuredJWT } from 'jose';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '../../cli/demo/launch/ports.js';
+import { KeySite } from '../support/e2e/node-keys/site.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 import { startMember } from '../support/postgres/members.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
@@ -44,4 +46,38 @@ test('a database outage is posted while it lasts, and its end afterwards', { tag
   await expect.poll(() => posted('store'), patiently).toEqual(['Critical']);
   await postgres().start();
   await expect.poll(() => posted('store'), patiently).toEqual(['Critical', 'Resolved']);
+});
+
+test('machines that wait for approval are posted once, and end once, without a listed problem', {
+  tags: 'extended',
+  timeout: 400_000,
+}, async () => {
+  const room = await ChatRoom.start();
+  const { url } = await postgres().createDatabase();
+  const webhooks = [room.settings('chat', { interval: '1s', types: ['problem-started', 'problem-ended'] })];
+  const site = await KeySite.prepare({ node_keys: 'required', interval: '3s', webhooks });
+  onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
+  site.configure('discovery', { interval: '3s', report_interval: '3s' });
+  await site.startDiscovery();
+  for (const name of ['a', 'b']) {
+    const { api, monitor } = await freePorts(['api', 'monitor']);
+    const settings = { listen: `127.0.0.1:${api}`, monitor_port: monitor, data_dir: name };
+    site.configure('provisioner', { ...settings, cluster: { name, url } }, name);
+    site.service('provisioner', name);
+    site.connectTo(api);
+  }
+  const token = await site.token('wait', ['--require-approval']);
+  site.spawn('wait', [
+    ...['mock-node', '--node-key', '--nodes', '4', '--identity', 'wait.test', '--call-home-keep-open'],
+    ...['--start-within', '0s', '--discovery', `127.0.0.1:${site.ports.nodes}`, '--jwt-file', token],
+  ]);
+  const posted = () =>
+    room.messages.join().match(/(Resolved p|P)roblem \((approval|node)[^)]*\)(, \d+ times)?/g);
+
+  await expect.poll(posted, patiently).toEqual(['Problem (approval required)']);
+  expect((await site.client.status()).siteProblems?.problems).toEqual([]);
+  for (const number of [1, 2, 3, 4]) await site.client.approve(`wait-0000${number}.test`);
+  await expect
+    .poll(posted, patiently)
+    .toEqual(['Problem (approval required)', 'Resolved problem (approval required)']);
 });

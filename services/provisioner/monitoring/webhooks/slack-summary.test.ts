@@ -49,6 +49,14 @@ it('reports an undo by default, and says if it was automatic', () => {
   ]);
 });
 
+it('reports a pause only by its own event by default, and escapes the names in a finding', () => {
+  const finding = { kind: 'NODE_FINDING', subject: 'OUTDATED', message: '1 node: <!here>', advice: 'Plan' };
+  const events = [event('problemStarted', { kind: 'PAUSED' }), event('problemStarted', finding)];
+  expect(summarise(events.filter(isNoteworthy)).split('\n').slice(1)).toEqual([
+    '• Problem (node finding) with `OUTDATED`. Message: `1 node: ‹!here›. Plan`',
+  ]);
+});
+
 it.each([2, 20, 3_000])(
   'counts every event within 4,000 characters if there are %d long reasons',
   (reasons) => {
