@@ -47,13 +47,15 @@ export function needsOperator({ state, needsFollowUp, servesFailedProfile }: Rol
   return (needsFollowUp ?? state === RolloutState.STOPPED) || servesFailedProfile === true;
 }
 
-/** Returns true if `other` is the rollout itself, or has failed with the revision whose failed content it still serves. */
-export function sharesCause(rollout: Rollout, other: Rollout): boolean {
-  if (other.id === rollout.id) return true;
-  if (!rollout.servesFailedProfile || rollout.revision === '') return false;
-  // A failure counts only against a node's latest update, so an earlier rollout stops serving it after a retry.
-  const hasFailed = other.servesFailedProfile || (other.failed > 0 && !needsOperator(other));
-  return hasFailed && other.revision === rollout.revision;
+/**
+ * Returns true for one rollout, or for two that have failed with one revision whose failed content is still served. After a
+ * retry, only the later one serves it, because a failure counts against a node's latest update.
+ */
+export function sharesCause(a: Rollout, b: Rollout): boolean {
+  if (a.id === b.id) return true;
+  if (a.revision === '' || a.revision !== b.revision) return false;
+  const haveFailed = [a, b].every(({ failed, servesFailedProfile }) => failed > 0 || servesFailedProfile);
+  return haveFailed && [a, b].some(({ servesFailedProfile }) => servesFailedProfile);
 }
 
 /** Returns true if the machines have the finding because their first configuration has failed with the change's content. */
@@ -101,9 +103,10 @@ function rolloutCauses(
   changes: readonly Change[],
   groups: Set<FindingGroup>,
 ): RolloutCause[] {
-  return open.flatMap((rollout) => {
-    const related = open.filter((each) => sharesCause(rollout, each));
-    if (related[0] !== rollout) return [];
+  const latestServing = (rollout: Rollout) =>
+    open.find((each) => each.servesFailedProfile && sharesCause(each, rollout));
+  const byCause = Map.groupBy(open, (rollout) => latestServing(rollout) ?? rollout);
+  return [...byCause].map(([rollout, related]) => {
     const origins = related.flatMap(originsOf);
     const own = take(groups, (group) => origins.includes(originOf(group)));
     // A mistake in a template also blocks the updates of the other nodes.

@@ -108,6 +108,15 @@ describe('one cause makes one entry', () => {
     ]);
   });
 
+  test('for a stopped rollout and the retry of its failed node', () => {
+    const stopped = { ...failedUpdate, servesFailedProfile: false };
+    const retry = { ...failedUpdate, id: 'r2', needsFollowUp: false };
+    const causes = [group('UPDATE_FAILED', 'a', 'r2'), group('OUTDATED', 'b')];
+    expect(entriesOf(causes, {}, { rollouts: { rollouts: [retry, stopped] } })).toMatchObject([
+      { code: 'r2', details: expect.arrayContaining(['1 node OUTDATED: b.']) },
+    ]);
+  });
+
   test('for a full disk, with the events that it has lost', () => {
     const [entry, ...others] = entriesOf([], { ...problem('STORE_UNWRITABLE'), log: { lost: 2n } });
     expect([entry?.details, others]).toEqual([['why.', '2 events could not be written and are lost.'], []]);

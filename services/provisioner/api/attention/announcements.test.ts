@@ -239,6 +239,19 @@ test.each<[string, Site, Site]>([
     { ...failingWebhook, problems: [problem('WEBHOOK_FAILING', 'cmdb')] },
   ],
   [
+    'a retry fails and the first rollout has work left',
+    failedRollout,
+    {
+      problems: [problem('ROLLOUT_UNRESOLVED', 'r2'), problem('ROLLOUT_UNRESOLVED', 'r1')],
+      rollouts: {
+        rollouts: [
+          { ...update, id: 'r2', servesFailedProfile: true },
+          { ...update, id: 'r1', needsFollowUp: true },
+        ],
+      },
+    },
+  ],
+  [
     'a retry fails with the same revision',
     failedRollout,
     {
