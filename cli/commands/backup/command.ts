@@ -5,7 +5,12 @@ import { expandHome } from '../../../shared/files/home.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { addConnectionOptions } from '../../connection/options.js';
-import { collectKeyOption, type RecipientOptions, readRecipients } from '../../site/backup/age-keys.js';
+import {
+  collectKeyOption,
+  mixedRecipientsWarning,
+  type RecipientOptions,
+  readRecipients,
+} from '../../site/backup/age-keys.js';
 import { withProgress } from '../../site/backup/progress.js';
 import type { Backup, BackupOptions } from '../../site/backup/write-backup.js';
 import { writeBackup } from '../../site/backup/write-backup.js';
@@ -37,6 +42,8 @@ export function defineBackup(backup: Command, terminal: Terminal): void {
     )
     .action(async (name: string, options: Options) => {
       const recipients = await readRecipients(options, terminal);
+      const mixed = mixedRecipientsWarning(recipients);
+      if (mixed !== undefined) terminal.err(`warning: ${mixed}\n`);
       const site = findSite(options, terminal);
       const file = expandHome(name, terminal.env);
       const written = await withProgress(terminal, (output, progress) =>

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateHybridIdentity, generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
 import { UsageError } from '../../command-error.js';
-import { readIdentities, readRecipients } from './age-keys.js';
+import { mixedRecipientsWarning, readIdentities, readRecipients } from './age-keys.js';
 
 const identity = await generateIdentity();
 const otherIdentity = await generateIdentity();
@@ -12,8 +12,8 @@ const recipient = await identityToRecipient(identity);
 const otherRecipient = await identityToRecipient(otherIdentity);
 const terminal = { env: {}, readInput: async () => identity };
 
-function fileWith(content: string | Buffer): string {
-  const path = join(temporaryDirectory(), 'keys');
+function fileWith(content: string | Buffer, name = 'keys'): string {
+  const path = join(temporaryDirectory(), name);
   writeFileSync(path, content);
   return path;
 }
@@ -89,4 +89,20 @@ test.each([
 test("does not quote a secret key that is given as a file's name", async () => {
   await expectRefusal(readIdentities([identity], terminal), 'takes the name of a file');
   await expectRefusal(readRecipients({ recipientsFile: [identity] }, terminal), 'takes the name of a file');
+});
+
+test.each(['age-secret-key-2027.txt', 'AGE-PLUGIN-notes', otherIdentity])(
+  'reads an existing file whose name looks like a key: %#',
+  async (name) => {
+    expect(await readIdentities([fileWith(identity, name)], terminal)).toEqual([identity]);
+    const recipientsFile = [fileWith(recipient, name)];
+    expect(await readRecipients({ recipientsFile }, terminal)).toEqual([recipient]);
+  },
+);
+
+test('warns only about a mix of post-quantum and classic recipients', async () => {
+  const hybrid = await identityToRecipient(await generateHybridIdentity());
+  expect(mixedRecipientsWarning([hybrid, recipient])).toContain('1 classic recipient');
+  for (const recipients of [[], [hybrid], [recipient, otherRecipient]])
+    expect(mixedRecipientsWarning(recipients)).toBeUndefined();
 });

@@ -1,5 +1,8 @@
 // Reads and validates age recipients and identities. A message never quotes a key, because any of them may be a secret.
 
+import { existsSync } from 'node:fs';
+import { expandHome } from '../../../shared/files/home.js';
+import { count } from '../../../shared/text.js';
 import { UsageError } from '../../command-error.js';
 import { readText } from '../../files/read.js';
 import type { Terminal } from '../../terminal.js';
@@ -76,6 +79,13 @@ export async function readRecipients(
   });
 }
 
+/** Returns a warning if only some of the recipients are post-quantum keys. */
+export function mixedRecipientsWarning(recipients: readonly string[]): string | undefined {
+  const classic = recipients.filter((each) => !each.startsWith('age1pq1'));
+  if (classic.length === 0 || classic.length === recipients.length) return undefined;
+  return `the backup is not safe from a quantum computer, because it has ${count(classic.length, 'classic recipient')} beside the post-quantum ones, and any one key decrypts it. Use only recipients that start with age1pq1`;
+}
+
 /** Returns the distinct secret keys in the files. @throws UsageError */
 export async function readIdentities(files: readonly string[], terminal: Input): Promise<string[]> {
   const keys = await readKeyFiles(files, '--identity', terminal);
@@ -87,7 +97,7 @@ export async function readIdentities(files: readonly string[], terminal: Input):
 async function readKeyFiles(files: readonly string[], option: string, terminal: Input): Promise<Key[]> {
   let keys: Key[] = [];
   for (const file of files) {
-    if (secretKey.test(file))
+    if (secretKey.test(file) && !existsSync(expandHome(file, terminal.env)))
       throw new UsageError(`${option} takes the name of a file, but was given a secret key`);
     // A process cannot open /dev/stdin if that is a socket, or another user's pipe.
     const path = file === '/dev/stdin' ? '-' : file;
