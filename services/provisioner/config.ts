@@ -496,7 +496,7 @@ export type ProvisionerConfig = Settings & {
   /** Provisioning secrets, newest first; empty if the site has none. */
   readonly tokens: readonly Secret[];
   /** The content of `digest_key_file`. */
-  readonly digestKey?: Secret;
+  readonly digestKey?: Secret | undefined;
   /** Set if this provisioner is a member of a cluster. */
   readonly member?: MemberConfig;
   /** The path of the {@link pendingRestoreFolder}, if it exists. */

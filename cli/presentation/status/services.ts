@@ -55,6 +55,7 @@ const titles: Readonly<Record<string, string>> = {
   FILE_INVALID: 'A credential file is invalid.',
   PROFILES_INVALID: 'The profiles are invalid.',
   SECRET_MISSING: 'A secret is missing or unusable.',
+  SECRETS_KEY: 'The key of the secrets is missing or different.',
   NO_REVISION: 'No profiles are in use.',
   HELPER_FAILING: 'The helper fails for every node.',
   DISCOVERY_UNREACHABLE: 'Discovery is unreachable.',

@@ -24,6 +24,7 @@ export interface PublishedSite extends Pick<Runtime, 'clock' | 'log'> {
 
 interface PublishingParts
   extends Pick<PublisherOptions, 'offer'>,
+    Pick<SecretCommandsOptions, 'keyProbe'>,
     Pick<ChangeContext, 'membership' | 'rollouts' | 'flushEvents'> {
   readonly peers: PublisherOptions['peers'] & SecretCommandsOptions['peers'];
   readonly provisioner: Pick<PublisherOptions, 'plannerFor' | 'events'> &

@@ -26,6 +26,7 @@ export const problemKinds = {
     'WARNING',
     'If the site publishes its profiles, run `slipway secret set`. Otherwise, provide a file that the provisioner can read. No restart is needed. `slipway plan` lists the configured nodes that need it.',
   ],
+  SECRETS_KEY: ['CRITICAL', 'Put the right key into the file that `digest_key_file` names.'],
   NO_REVISION: ['CRITICAL', 'Publish the profiles with `slipway apply`.'],
   HELPER_FAILING: [
     'CRITICAL',

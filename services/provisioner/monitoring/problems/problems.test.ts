@@ -38,6 +38,7 @@ test.each([
   ['ENROLMENT_CLOSED', 'CRITICAL', { enrolmentClosure: 'RESTORED' }],
   ['ENROLMENT_CLOSED', 'CRITICAL', { enrolmentClosure: 'LOST' }],
   ['ENROLMENT_CLOSED', 'WARNING', { enrolmentClosure: 'NEW' }],
+  ['SECRETS_KEY', 'CRITICAL', { secretsKey: { message: 'no key', advice: 'Put it back' } }],
   ['BACKUP_OVERDUE', 'WARNING', { backups: { whyOverdue: 'no backup' } }],
   ['ROLLOUT_UNRESOLVED', 'WARNING', { rollouts: [{ id: 'r1', needsFollowUp: true }, { id: 'r2' }] }],
   ['MEMBER_DOWN', 'WARNING', { membership: membership('DOWN') }],

@@ -30,6 +30,7 @@ export interface PolledSources {
   readonly storeProbe?: { readonly error: string | undefined };
   readonly peerSettings?: Pick<PeerSettings, 'differences'>;
   readonly backups?: { readonly whyOverdue: string | undefined };
+  readonly secretsKey?: { readonly message: string; readonly advice: string } | undefined;
   readonly copyGuard?: Pick<CopyGuard, 'whyHalted' | 'isChecking'>;
   readonly operators?: readonly ListedOperator[];
   readonly sizes?: readonly SizeLimit[];
@@ -104,6 +105,7 @@ export function findProblems(sources: ProblemSources, now: number): FoundProblem
     ...restoreProblems(sources),
     ...provisioningProblems(sources),
     ...problem('BACKUP_OVERDUE', 'store', sources.backups?.whyOverdue),
+    ...keyProblems(sources),
     ...secretProblems(sources),
     ...peerProblems(sources),
     ...settingsProblems(sources),
@@ -289,6 +291,12 @@ function provisioningProblems(sources: ProblemSources): FoundProblem[] {
       return problem('ROLLOUT_UNRESOLVED', id, message, advice ? asAdvice(advice) : {});
     }),
   ];
+}
+
+function keyProblems({ secretsKey, membership }: ProblemSources): FoundProblem[] {
+  if (secretsKey === undefined) return [];
+  const where = membership ? `member ${membership.self.name}: ` : '';
+  return problem('SECRETS_KEY', 'digest_key_file', where + secretsKey.message, asAdvice(secretsKey.advice));
 }
 
 /** The member is part of the message, so that the status of a cluster lists each member's problem. */

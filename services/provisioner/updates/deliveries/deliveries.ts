@@ -31,7 +31,7 @@ export interface StoredDeliveriesOptions extends Pick<Runtime, 'clock' | 'log'> 
     readonly profiles?: string | undefined;
     readonly publish?: boolean | undefined;
     readonly helper_dry_run?: boolean;
-    /** The content of `digest_key_file`. */
+    /** The content of `digest_key_file`. It can change while the provisioner runs. */
     readonly digestKey?: Secret | undefined;
     readonly features: { readonly ed25519: boolean };
     readonly records: { readonly max_count: number };
@@ -52,17 +52,16 @@ export class StoredDeliveries implements Deliveries {
   readonly #options: StoredDeliveriesOptions;
   readonly #entries: Space<DeliveryEntry>;
   readonly #secrets = new DeliveredSecrets();
-  #key: Secret | undefined;
+  #storedKey: Secret | undefined;
   #created = 0;
   #sweeping = Promise.resolve();
 
   constructor(options: StoredDeliveriesOptions) {
-    const { node_keys, profiles, publish, helper_dry_run, digestKey } = options.config;
+    const { node_keys, profiles, publish, helper_dry_run } = options.config;
     this.isEnabled =
       node_keys !== 'off' || profiles !== undefined || publish === true || helper_dry_run === true;
     this.#options = options;
     this.#entries = new Space(options.keyedStore, space, deliveryEntrySchema, emptyEntry);
-    this.#key = digestKey;
   }
 
   async describe(runId: RunId, input: HelperInput, reply: HelperReply): Promise<Delivery> {
@@ -82,8 +81,10 @@ export class StoredDeliveries implements Deliveries {
 
   /** Returns the key of the digests, and creates it if necessary. @throws the store's error */
   async key(): Promise<Secret> {
-    this.#key ??= await storedDigestKey(this.#options.keyedStore);
-    return this.#key;
+    const { config, keyedStore } = this.#options;
+    if (config.digestKey !== undefined) return config.digestKey;
+    this.#storedKey ??= await storedDigestKey(keyedStore);
+    return this.#storedKey;
   }
 
   async digest(

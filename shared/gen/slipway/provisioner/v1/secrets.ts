@@ -716,7 +716,7 @@ export type SecretServiceService = typeof SecretServiceService;
 export const SecretServiceService = {
   /**
    * Stores a value, or replaces it. No node is updated. Fails with FAILED_PRECONDITION and the reason NO_SECRETS_KEY,
-   * SECRET_CONFLICT or SITE_NOT_READY, or with RESOURCE_EXHAUSTED and the reason SECRETS_LIMIT.
+   * WRONG_SECRETS_KEY, SECRET_CONFLICT or SITE_NOT_READY, or with RESOURCE_EXHAUSTED and the reason SECRETS_LIMIT.
    */
   setSecret: {
     path: "/slipway.provisioner.v1.SecretService/SetSecret" as const,
@@ -756,7 +756,7 @@ export const SecretServiceService = {
 export interface SecretServiceServer extends UntypedServiceImplementation {
   /**
    * Stores a value, or replaces it. No node is updated. Fails with FAILED_PRECONDITION and the reason NO_SECRETS_KEY,
-   * SECRET_CONFLICT or SITE_NOT_READY, or with RESOURCE_EXHAUSTED and the reason SECRETS_LIMIT.
+   * WRONG_SECRETS_KEY, SECRET_CONFLICT or SITE_NOT_READY, or with RESOURCE_EXHAUSTED and the reason SECRETS_LIMIT.
    */
   setSecret: handleUnaryCall<SetSecretRequest, SetSecretResponse>;
   /** Lists the secrets that are stored or that the current revision lists, or the stored values of one secret. */
@@ -771,7 +771,7 @@ export interface SecretServiceServer extends UntypedServiceImplementation {
 export interface SecretServiceClient extends Client {
   /**
    * Stores a value, or replaces it. No node is updated. Fails with FAILED_PRECONDITION and the reason NO_SECRETS_KEY,
-   * SECRET_CONFLICT or SITE_NOT_READY, or with RESOURCE_EXHAUSTED and the reason SECRETS_LIMIT.
+   * WRONG_SECRETS_KEY, SECRET_CONFLICT or SITE_NOT_READY, or with RESOURCE_EXHAUSTED and the reason SECRETS_LIMIT.
    */
   setSecret(
     request: SetSecretRequest,
