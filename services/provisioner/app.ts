@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { systemClock } from '../../shared/async/clock.js';
 import { systemRandom } from '../../shared/async/random.js';
+import { repeat } from '../../shared/async/repeat.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 import type { App } from '../../shared/process/run-process.js';
@@ -52,6 +53,7 @@ import { RevisionStore } from './updates/revisions/revision-store.js';
 import type { RolloutAttention } from './updates/rollouts/attention.js';
 import { reportRollouts } from './updates/rollouts/metrics.js';
 import type { Rollouts } from './updates/rollouts/rollouts.js';
+import { KeyProbe } from './updates/secrets/key-probe.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
 
 export interface ProvisionerApp extends App, AsyncDisposable {
@@ -91,9 +93,22 @@ export async function createApp(
     ? await openPublishedProfiles(config, { keyedStore: stores.keyed, revisions, logId, clock, log })
     : undefined;
   const profiles = published?.profiles ?? profileFiles;
+  const keyProbe = new KeyProbe({
+    path: config.digest_key_file,
+    key: config.digestKey,
+    secrets: published?.secrets,
+    log,
+  });
+  // The probe can replace the key, and the deliveries and the cluster must follow it.
+  const withCurrentKey: ProvisionerConfig = {
+    ...config,
+    get digestKey() {
+      return keyProbe.key;
+    },
+  };
   const events = provisioningEventService({ events: eventLog, clock, log });
   const metrics = new Metrics({ site: config.site, service: 'provisioner' });
-  const cluster = openCluster(config, {
+  const cluster = openCluster(withCurrentKey, {
     store: stores.ownership,
     instance,
     trust,
@@ -146,7 +161,7 @@ export async function createApp(
   const subscribers = () => events.subscribers;
   const onReadinessChange = () => server?.setServing(provisioner.readiness().ready);
   const provisioner: Provisioner = createProvisioner(
-    config,
+    withCurrentKey,
     {
       instance,
       env: withoutDatabasePassword(env, config.member),
@@ -168,6 +183,7 @@ export async function createApp(
       subscribers,
       problemSources: () => ({
         ...probes,
+        secretsKey: keyProbe.problem,
         rollouts: attention?.lastListed ?? [],
         operators: provisioner.operatorDirectory?.list() ?? [],
         sizes: measureSite(config, provisioner, profiles, membership),
@@ -239,10 +255,14 @@ export async function createApp(
     // This comes before any other I/O, so that it reads the events that retention is about to remove.
     // In a cluster, each partition is restored when this member takes it over.
     if (!membership.isShared) await provisioner.restore(allPartitions);
-    const digestKey = async () => config.digestKey ?? (await storedDigestKey(stores.keyed));
+    const digestKey = async () => keyProbe.key ?? (await storedDigestKey(stores.keyed));
     await waitForDatabase(async () => profiles?.useDigestKey(digestKey), config, context);
     await published?.profiles.refresh();
     profiles?.watch();
+    // A failure of the store is a problem of its own.
+    const pollKey = () => keyProbe.poll().catch(() => {});
+    await pollKey();
+    void repeat({ clock, signal: stopping.signal }, { everyMs: 2_000, waitsFirst: true }, pollKey);
     await checkNodeKeysMode(config.node_keys, stores.keyed);
     await webhooks.register();
     // Restore the pause before the API can change it.
@@ -345,6 +365,7 @@ export async function createApp(
     attention = rolloutApi.attention;
     publishing = published?.startPublishing({
       provisioner,
+      keyProbe,
       membership,
       flushEvents: () => eventLog.flush(),
       peers: cluster.peerSettings,

@@ -11,14 +11,24 @@ import { type Entry, siteEntry } from '../../state/store/space.js';
 
 const minKeyLength = 32;
 
-/** Reads the key without surrounding whitespace. @throws ConfigError */
+/** Reads the key without surrounding whitespace. @throws Error, or a file system error */
+export function readDigestKey(path: string): Secret {
+  const key = readTextFile(path, maxFileBytes.credential, { secret: true }).trim();
+  if (key.length >= minKeyLength) return new Secret(key);
+  throw new Error(`expected at least ${minKeyLength} random characters`);
+}
+
+/** Like {@link readDigestKey}, for the setting. @throws ConfigError */
 export function readDigestKeyFile(path: string): Secret {
   try {
-    const key = readTextFile(path, maxFileBytes.credential, { secret: true }).trim();
-    if (key.length >= minKeyLength) return new Secret(key);
-    throw new Error(`expected at least ${minKeyLength} random characters, as from "openssl rand -hex 32"`);
+    return readDigestKey(path);
   } catch (cause) {
-    const problem = { path: 'digest_key_file', message: `${path} cannot be used: ${messageOf(cause)}` };
+    const advice =
+      'If the site had a key, take the file from a backup, because the stored secrets need it. Otherwise, or if it is lost for good, write the output of "openssl rand -hex 32" to the file';
+    const problem = {
+      path: 'digest_key_file',
+      message: `${path} cannot be used: ${messageOf(cause)}. ${advice}`,
+    };
     throw new ConfigError('the configuration of provisioner', [problem], { cause });
   }
 }

@@ -8,17 +8,20 @@ import { RecordingSink } from '../../../../test/support/fakes/recording-sink.js'
 import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
 import { ProfileSource } from '../../content/profiles/profile-source.js';
 import { problemOf, valueFor } from '../../content/profiles/secret-values.js';
+import { keyIdOf } from '../../content/profiles/secrets/cipher.js';
 import { SecretStore } from '../../content/profiles/secrets/secret-store.js';
 import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
 import { storedDigestKey } from '../deliveries/digest-key.js';
 import { PublishedOrigin } from '../revisions/published-origin.js';
 import { RevisionStore } from '../revisions/revision-store.js';
+import { KeyProbe } from './key-probe.js';
 import { maxStoredSecrets, SecretCommands } from './secret-commands.js';
 
 const profiles = `profiles:
   - { name: db, match: { identity: "db-*" }, secrets: [pw], files: [{ path: a, content: "{{ secrets.pw }}" }] }
   - { name: web, match: { identity: "web-*" }, files: [{ path: a, content: a }] }`;
 const siteKey = 'k'.repeat(32);
+const otherKey = 'x'.repeat(32);
 
 /** Opens a member with the real store and profile source. */
 async function open({ keyedStore = new MemoryKeyedStore(), key = siteKey } = {}) {
@@ -31,10 +34,16 @@ async function open({ keyedStore = new MemoryKeyedStore(), key = siteKey } = {})
     'log',
   );
   const records = new Map<string, object>();
+  const fileKey = key === '' ? undefined : new Secret(key);
+  const secrets = new SecretStore(keyedStore, fileKey, () => 'log');
+  const keyFile = join(temporaryDirectory(), 'digest.key');
+  writeFileSync(keyFile, `${key}\n`);
   const parts = {
+    keyFile,
+    keyProbe: new KeyProbe({ path: fileKey && keyFile, key: fileKey, secrets, log: silentLogger() }),
     store,
     keyedStore,
-    secrets: new SecretStore(keyedStore, key === '' ? undefined : new Secret(key), () => 'log'),
+    secrets,
     features: { jwt: true, ed25519: true, upgrades: false, nodeCa: true, sshCa: true },
     secretsDirectory: temporaryDirectory(),
     peers: { describeSecretObstacles: vi.fn(async (): Promise<string[]> => []) },
@@ -151,6 +160,93 @@ test('counts a secret as missing without its key, and keeps it for the right key
   await expect(withoutKey.set('new')).rejects.toMatchObject({ reason: 'NO_SECRETS_KEY' });
   expect(await (await open({ ...site, key: 'x'.repeat(32) })).valueOf()).toContain('another digest_key_file');
   expect(await site.valueOf()).toBe('value');
+});
+
+type Member = Awaited<ReturnType<typeof open>>;
+
+async function problemAfterPoll({ keyProbe }: Member): Promise<KeyProbe['problem']> {
+  await keyProbe.poll();
+  return keyProbe.problem;
+}
+
+/** Rewrites a value as a release before 0.7.0 stores it. */
+async function dropKeyId({ keyedStore }: Member, name: string): Promise<void> {
+  const entry = await keyedStore.get('secrets', name);
+  expect(entry?.value).toHaveProperty('keyId', expect.any(String));
+  const value = { ...Object(entry?.value), keyId: undefined };
+  await keyedStore.put('secrets', name, value, { ifVersion: entry?.version ?? null });
+}
+
+test.for([
+  ['is deleted', (path: string) => rmSync(path)],
+  ['is emptied', (path: string) => writeFileSync(path, '')],
+  ['gets another key', (path: string) => writeFileSync(path, otherKey)],
+] as const)('keeps its secrets but stores none if the key file %s, until it is back', async ([, damage]) => {
+  const site = await open();
+  for (const value of ['first', 'second']) {
+    damage(site.keyFile);
+    expect((await problemAfterPoll(site))?.message).toContain(site.keyFile);
+    await expect(site.set(value)).rejects.toMatchObject({ reason: 'WRONG_SECRETS_KEY' });
+    if (value === 'second') expect(await site.valueOf()).toBe('first');
+    writeFileSync(site.keyFile, siteKey);
+    expect(await problemAfterPoll(site)).toBeUndefined();
+    await site.set(value);
+  }
+});
+
+test.for([true, false])(
+  'a member that starts with another key stores nothing, and takes the right file without a restart; ID recorded: %s',
+  async (hasKeyId) => {
+    const site = await open();
+    await site.set('value');
+    if (!hasKeyId) await dropKeyId(site, 'pw');
+    expect(await problemAfterPoll(site)).toBeUndefined();
+    const other = await open({ ...site, key: otherKey });
+    expect((await problemAfterPoll(other))?.message).toContain(
+      hasKeyId ? `needs key ${keyIdOf(new Secret(siteKey))}` : 'needs another key',
+    );
+    for (const name of ['pw', 'new'])
+      await expect(other.set('new', undefined, name)).rejects.toMatchObject({ reason: 'WRONG_SECRETS_KEY' });
+    writeFileSync(other.keyFile, siteKey);
+    expect(await problemAfterPoll(other)).toBeUndefined();
+    expect(await other.valueOf()).toBe('value');
+  },
+);
+
+test('accepts a new key once the values of the lost one are deleted', async () => {
+  const site = await open();
+  await site.set('one', 'db-1');
+  await site.set('two', undefined, 'unlisted');
+  const restarted = await open({ ...site, key: otherKey });
+  await restarted.remove({ all: true, force: true });
+  await expect(restarted.set('new')).rejects.toMatchObject({ reason: 'WRONG_SECRETS_KEY' });
+  await restarted.remove({ name: 'unlisted', all: true, force: true });
+  expect(await problemAfterPoll(restarted)).toBeUndefined();
+  await restarted.set('new');
+  expect(await restarted.valueOf()).toBe('new');
+});
+
+test('reports a store with values of two keys until the older ones are set again', async () => {
+  const site = await open();
+  await site.set('old');
+  const other = await open({ ...site, key: otherKey });
+  // An older release does not check the key.
+  await other.secrets.set({ name: 'newer' }, new Secret('new'), { by: 'ann', at: 0 });
+  expect(await problemAfterPoll(other)).toMatchObject({ blocksWrites: false });
+  await other.set('again');
+  expect(await problemAfterPoll(other)).toBeUndefined();
+});
+
+test('does not take a damaged value for a wrong key', async () => {
+  const site = await open();
+  await site.set('value');
+  const entry = await site.keyedStore.get('secrets', 'pw');
+  const damaged = { ...Object(entry?.value), sealed: 'AAAA' };
+  await site.keyedStore.put('secrets', 'pw', damaged, { ifVersion: entry?.version ?? null });
+  const restarted = await open(site);
+  expect(await problemAfterPoll(restarted)).toBeUndefined();
+  await restarted.set('again');
+  expect(await restarted.valueOf()).toBe('again');
 });
 
 test('uses neither value of a name that is in both places', async () => {

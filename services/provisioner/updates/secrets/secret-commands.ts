@@ -17,10 +17,12 @@ import type { NodeSelector } from '../../monitoring/selection/selector.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { deleteStoredDigestKey } from '../deliveries/digest-key.js';
 import type { Planner } from '../plan/planner.js';
+import type { KeyProbe } from './key-probe.js';
 import { profilesListing, type SecretSummary, summariseSecrets, summariseValues } from './summaries.js';
 
 export interface SecretCommandsOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly secrets: SecretStore;
+  readonly keyProbe: Pick<KeyProbe, 'poll' | 'problem'>;
   readonly keyedStore: KeyedStore;
   readonly profiles: Pick<ProfileSource, 'current' | 'refresh'>;
   readonly secretsDirectory: string | undefined;
@@ -59,6 +61,7 @@ export class SecretCommands {
 
   async set(target: Target, value: Secret, by: string): Promise<SetResult> {
     const { secrets, keyedStore, profiles, events, clock } = this.#options;
+    await this.#checkKey(target.name);
     await this.#checkMembers(target.name);
     const stored = await secrets.read();
     checkKind(target, stored.valuesOf(target.name));
@@ -107,12 +110,27 @@ export class SecretCommands {
     return { deleted, profiles: listing };
   }
 
-  async #checkMembers(name: string): Promise<void> {
-    const { secrets, secretsDirectory, peers } = this.#options;
-    if (!secrets.hasKey) {
+  /** A value must not depend on a key that no file has, or on another one than the stored values do. */
+  async #checkKey(name: string): Promise<void> {
+    const { secrets, keyProbe } = this.#options;
+    await keyProbe.poll();
+    const { problem } = keyProbe;
+    if (problem?.blocksWrites) {
+      const reason = secrets.key === undefined ? 'NO_SECRETS_KEY' : 'WRONG_SECRETS_KEY';
+      throw new ControlError(
+        'NOT_NOW',
+        reason,
+        `cannot store ${name}: ${problem.message}. ${problem.advice}`,
+      );
+    }
+    if (secrets.key === undefined) {
       const message = `cannot store ${name}: the site has no key to encrypt it with. Write the output of "openssl rand -hex 32" to a file that only the provisioner can read, set digest_key_file to it on every member, and restart them`;
       throw new ControlError('NOT_NOW', 'NO_SECRETS_KEY', message);
     }
+  }
+
+  async #checkMembers(name: string): Promise<void> {
+    const { secretsDirectory, peers } = this.#options;
     if (await hasSecretFile(secretsDirectory, name)) {
       const message = `cannot store ${name}: ${secretsDirectory} has a secret of that name. Move it out of secrets_dir first; nodes keep their files in the meantime`;
       throw new ControlError('NOT_NOW', 'SECRET_CONFLICT', message);

@@ -17,14 +17,21 @@ const tagBytes = 16;
 /** Values are padded to a multiple of this, so that the store does not show the length of a password. */
 const blockBytes = 128;
 
+/** Returns a short name for the content of `digest_key_file`, which does not help to find the key. */
+export function keyIdOf(fileKey: Secret): string {
+  return Buffer.from(hkdfSync('sha256', fileKey.reveal(), '', 'slipway key id v1', 6)).toString('hex');
+}
+
 /** A sealed value is the base64 of a random nonce, the tag, and the ciphertext of UTF-8 text that is padded with NUL. */
 export class SecretCipher {
+  readonly keyId: string;
   readonly #key: KeyObject;
 
   /** @param fileKey the content of `digest_key_file` */
   constructor(fileKey: Secret) {
     const derived = hkdfSync('sha256', fileKey.reveal(), '', 'slipway stored secrets v1', 32);
     this.#key = createSecretKey(Buffer.from(derived));
+    this.keyId = keyIdOf(fileKey);
   }
 
   /**

@@ -1,15 +1,15 @@
 // The decrypted secrets of the store at one moment.
 
 import type { SecretAddress } from '../../../../../shared/model/secret-name.js';
-import type { ListedSecret, SecretValue } from '../secret-values.js';
+import type { ListedSecret } from '../secret-values.js';
+import { KeyFit, type OpenedValue } from './key-fit.js';
 
-export interface StoredValue extends SecretAddress {
+export interface StoredValue extends SecretAddress, OpenedValue {
   readonly by: string;
   /** Unix milliseconds. */
   readonly at: number;
   /** The version of its entry. */
   readonly version: string;
-  readonly value: SecretValue;
   /** The size of the encrypted value. */
   readonly bytes: number;
 }
@@ -17,6 +17,7 @@ export interface StoredValue extends SecretAddress {
 export class StoredSecrets {
   readonly version: string;
   readonly values: readonly StoredValue[];
+  readonly keyFit: KeyFit;
   /** By name, and then by node. */
   readonly #index = new Map<string, Map<string | undefined, StoredValue>>();
   /** The digests of a directory's worth of values are cached by the identity of this object. */
@@ -26,6 +27,7 @@ export class StoredSecrets {
   constructor(version: string, values: readonly StoredValue[]) {
     this.version = version;
     this.values = values;
+    this.keyFit = KeyFit.of(values);
     for (const value of values) {
       const byNode = this.#index.get(value.name) ?? new Map();
       this.#index.set(value.name, byNode.set(value.node, value));
