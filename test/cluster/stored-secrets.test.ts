@@ -128,6 +128,19 @@ test('an admin sets, rotates and deletes secrets, which survive a restore and le
   await receives(onB, `${rotated.value} ${rotatedB.value}`);
   expect(await set('own')).toMatchObject({ code: 1, err: expect.stringContaining('pass --node') });
 
+  // Both members read this file.
+  const keyFile = join(site.site, 'digest.key');
+  const key = readFileSync(keyFile);
+  writeFileSync(keyFile, randomBytes(32).toString('hex'));
+  await hasProblems(['SECRETS_KEY', 'SECRETS_KEY']);
+  expect(await set('shared')).toMatchObject({ code: 1, err: expect.stringContaining('digest_key_file') });
+  expect(await laptop(['backup', `${site.file}.other`, '--site', site.site])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('cannot decrypt 2 stored secrets'),
+  });
+  writeFileSync(keyFile, key);
+  await hasProblems([]);
+
   await ok('backup', site.file);
   expect(await ok('restore', site.file, '--dry-run')).toContain('3 values of secrets');
   expect(await laptop(['secret', 'delete', 'own', '--node', onA])).toMatchObject({

@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { expandHome } from '../../../shared/files/home.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
+import { CommandError } from '../../command-error.js';
 import { addConnectionOptions } from '../../connection/options.js';
 import {
   collectKeyOption,
@@ -29,7 +30,7 @@ const maxListedKeys = 50;
 export function defineBackup(backup: Command, terminal: Terminal): void {
   addConnectionOptions(backup, 'provisioner', '30s')
     .addOption(siteOption())
-    .option('--force', 'replace FILE if it exists')
+    .option('--force', 'replace FILE if it exists, unless the new backup would not give a working site')
     .option('--recipient <KEY>', 'encrypt to this age public key (repeatable)', collectKeyOption)
     .option(
       '--recipients-file <FILE>',
@@ -57,12 +58,24 @@ export function defineBackup(backup: Command, terminal: Terminal): void {
         terminal.err(
           `warning: the site CA's key is not offline: the site and this backup have it as ${printable(copies.join(', '))}. To keep it offline, move every copy away and replace the backup.\n`,
         );
+      if (written.faults.length > 0) throw new CommandError(describeFaults(written));
     });
+}
+
+function describeFaults({ file, keptFile, faults }: Backup): string {
+  const kept = keptFile === undefined ? '' : `${keptFile} was kept. `;
+  return [
+    'the backup would not give a working site, because the site has these faults:',
+    ...faults.map((each) => `  ${each}`),
+    `${kept}The site's data is saved in ${file}. Keep your earlier backups, correct the faults, and back up again.`,
+  ]
+    .map((line) => printable(line))
+    .join('\n');
 }
 
 function summaryLines(
   site: string,
-  { file, counts, source, keys, leftOut }: Backup,
+  { file, counts, source, keys, leftOut, faults }: Backup,
   recipients: readonly string[],
 ): string[] {
   const encryption =
@@ -70,7 +83,7 @@ function summaryLines(
       ? 'is not encrypted. To encrypt it, pass --recipient'
       : `is encrypted with age for ${count(recipients.length, 'recipient')}`;
   return [
-    `Backed up ${site} to ${file}. It has private keys and ${encryption}.`,
+    `${faults.length === 0 ? 'Backed up' : 'Saved the faulty site'} ${site} to ${file}. It has private keys and ${encryption}.`,
     `  files: ${counts.files}`,
     `  store: ${count(counts.records, 'node record')}, ${count(counts.keyedEntries, 'keyed entry', 'keyed entries')} and ${count(counts.events, 'event')}, from ${source}`,
     'Private keys in the backup:',

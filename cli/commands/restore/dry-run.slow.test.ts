@@ -13,11 +13,11 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { create, extract } from 'tar';
 import { expect, onTestFinished, test } from 'vitest';
-import { parse, stringify } from 'yaml';
 import { publishRevision, siteToBackUp, storesOf } from '../../../test/support/backup-suite.js';
 import { snapshot } from '../../../test/support/directory-snapshot.js';
 import { type SlipwayOptions, slipway } from '../../../test/support/fakes/fake-terminal.js';
 import { checkedInRecord } from '../../../test/support/node-records.js';
+import { editSettings } from '../../../test/support/secret-site.js';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
 import type { Manifest } from '../../site/backup/archive.js';
 import { readArchive } from '../../site/backup/read-archive.js';
@@ -48,11 +48,6 @@ async function dryRun(file: string, options: SlipwayOptions = {}, ...flags: stri
   expect(readdirSync(home)).toEqual([]);
   expect(result.out + result.err).not.toContain(home);
   return result;
-}
-
-function editSettings(site: string, changes: object): void {
-  const path = join(site, 'provisioner.yaml');
-  writeFileSync(path, stringify({ ...parse(readFileSync(path, 'utf8')), ...changes }));
 }
 
 async function siteWithSecrets() {
@@ -176,7 +171,7 @@ test('accepts a site without its CA key, token, user data and helper', async () 
 });
 
 test("uses the backup's files for absolute paths, and never the live site's", async () => {
-  const { root, site, file, ok } = await siteWithSecrets();
+  const { root, site, file, ok, run } = await siteWithSecrets();
   const key = join(site, 'digest.key');
   editSettings(site, { digest_key_file: key });
   writeFileSync(
@@ -185,7 +180,7 @@ test("uses the backup's files for absolute paths, and never the live site's", as
   );
   renameSync(key, join(root, 'digest.key'));
   renameSync(join(site, 'secrets/shared'), join(root, 'shared'));
-  await ok('backup', file);
+  expect((await run('backup', file)).code).toBe(1);
   renameSync(join(root, 'digest.key'), key);
   renameSync(join(root, 'shared'), join(site, 'secrets/shared'));
   const { code, err } = await dryRun(file);
@@ -216,7 +211,7 @@ test('fails for a key outside the site, but only warns about secrets outside it'
 });
 
 test('reports each key that does not match, and each missing file', async () => {
-  const { site, file, ok } = await siteWithSecrets();
+  const { site, file, ok, run } = await siteWithSecrets();
   await ok('backup', file);
   const stranger = (await siteToBackUp()).site;
   const replaced = ['ca-key', 'discovery-key', 'provisioner-key', 'operator-key', 'viewer', 'viewer-key'];
@@ -224,7 +219,7 @@ test('reports each key that does not match, and each missing file', async () => 
     copyFileSync(join(stranger, name), join(site, name));
   writeFileSync(join(site, 'site.public'), newKeyPair().publicKey);
   rmSync(join(site, 'helper.sh'));
-  await ok('backup', `${file}2`);
+  expect((await run('backup', `${file}2`)).code).toBe(1);
   const { code, out, err } = await dryRun(`${file}2`);
   expect(code).toBe(1);
   expect(out).not.toContain('working site');
@@ -256,9 +251,9 @@ test("warns before the services' certificates expire, and fails afterwards", asy
 });
 
 test('fails if the revision does not load, or the settings are invalid', async () => {
-  const { site, file, ok } = await siteWithSecrets();
+  const { site, file, run } = await siteWithSecrets();
   await publish(site, 'profiles: 7');
-  await ok('backup', file);
+  expect((await run('backup', file)).code).toBe(1);
   expect(await dryRun(file)).toMatchObject({ code: 1, err: expect.stringContaining('profiles.yaml') });
   await editArchivedSettings(file, { workers: 'many' });
   expect(await dryRun(file)).toMatchObject({

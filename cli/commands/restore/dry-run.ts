@@ -1,6 +1,6 @@
 // Runs `slipway restore --dry-run`.
 
-import type { ProfileFacts, StoreFacts } from '../../../services/provisioner/offline/inspect-restore.js';
+import type { ProfileFacts } from '../../../services/provisioner/offline/inspect-site.js';
 import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
@@ -9,6 +9,8 @@ import { cancelOnStop, withProgress } from '../../site/backup/progress.js';
 import type { Decryption } from '../../site/backup/read-archive.js';
 import { type DryRun, dryRunRestore } from '../../site/restore/dry-run.js';
 import type { Terminal } from '../../terminal.js';
+
+const outsideNote = ' (a backup has no files from outside the site)';
 
 /** @throws CommandError if the backup would not give a working site */
 export async function runDryRun(
@@ -21,15 +23,17 @@ export async function runDryRun(
   );
   for (const warning of result.warnings) terminal.err(`warning: ${printable(warning)}\n`);
   for (const line of dryRunLines(result, decryption !== undefined)) terminal.out(`${printable(line)}\n`);
-  if (result.problems.length === 0) return;
-  const problems = result.problems.map((each) => `  ${printable(each)}`);
+  if (result.faults.length === 0) return;
+  const problems = result.faults.map(
+    ({ message, isOutside }) => `  ${printable(message)}${isOutside ? outsideNote : ''}`,
+  );
   throw new CommandError(
     [`${file} would not give a working site. Nothing was changed.`, ...problems].join('\n'),
   );
 }
 
 /** Returns the lines for standard output, which may contain a backup's unprintable text. */
-function dryRunLines({ manifest, provisioner, problems }: DryRun, isEncrypted: boolean): string[] {
+function dryRunLines({ manifest, provisioner, faults }: DryRun, isEncrypted: boolean): string[] {
   const { created, directory, release, files, leftOut } = manifest;
   const facts: [label: string, value: string][] = [
     ['site', `${provisioner?.name ?? 'unknown'}, from ${directory}`],
@@ -37,28 +41,28 @@ function dryRunLines({ manifest, provisioner, problems }: DryRun, isEncrypted: b
     ['encrypted', isEncrypted ? 'yes' : 'no'],
     // One entry is the store.
     ['files', `${files.length - 1}`],
-    ...storeFacts(provisioner?.store),
+    ...storeFacts(provisioner),
     ...profileFacts(provisioner?.profiles),
   ];
   if (provisioner?.usesVault) facts.push(['node CA', 'in Vault, which was not contacted']);
-  if (problems.length === 0) facts.push(['keys', 'they match their certificates, and the chains verify']);
+  if (faults.length === 0) facts.push(['keys', 'they match their certificates, and the chains verify']);
   return [
     'The backup has:',
     ...facts.map(([label, value]) => `  ${`${label}:`.padEnd(14)}${value}`),
     'It left out:',
     ...leftOut.map((each) => `  ${each}`),
-    ...(problems.length === 0 ? ['The backup would give a working site. Nothing was changed.'] : []),
+    ...(faults.length === 0 ? ['The backup would give a working site. Nothing was changed.'] : []),
   ];
 }
 
-function storeFacts(store: StoreFacts | undefined): [string, string][] {
-  if (store === undefined) return [['store', 'not loaded']];
+function storeFacts(provisioner: DryRun['provisioner']): [string, string][] {
+  if (provisioner?.store === undefined) return [['store', 'not loaded']];
+  const { store, secretValues } = provisioner;
   const facts: [string, string][] = [
     ['names', `${store.boundNames} bound, ${store.retiredNames} retired`],
     ['node records', `${store.records}`],
   ];
-  if (store.secretValues > 0)
-    facts.push(['stored', count(store.secretValues, 'value of a secret', 'values of secrets')]);
+  if (secretValues > 0) facts.push(['stored', count(secretValues, 'value of a secret', 'values of secrets')]);
   return facts;
 }
 

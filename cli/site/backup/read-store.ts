@@ -12,6 +12,7 @@ import {
   hasStore,
   type SnapshotSink,
 } from '../../../services/provisioner/offline/export.js';
+import type { ReadSpace } from '../../../services/provisioner/offline/inspected-entries.js';
 import {
   type Progress,
   SnapshotParser,
@@ -32,11 +33,14 @@ import { connectionTo } from '../own-connection.js';
 import { readSettings } from '../settings.js';
 import { assertWithinLimits } from './limits.js';
 import { storeOf } from './site-store.js';
+import type { StoreExcerpt } from './store-excerpt.js';
 
 export interface ServedBy {
   readonly connection: ConnectionOptions;
   /** The IDs of the restores that the provisioner has loaded. */
   readonly restoreIds: readonly string[];
+  /** When it started, in Unix milliseconds. Undefined if it lacks a secret or their key. */
+  readonly workingSince: number | undefined;
 }
 
 interface StoreSource {
@@ -54,12 +58,16 @@ interface StoreSource {
 export interface SpooledStore extends StoreSource {
   readonly snapshot: Spooled;
   readonly summary: SnapshotSummary;
+  readonly readSpace: ReadSpace;
 }
+
+const secretProblems = ['SECRET_MISSING', 'SECRETS_KEY'];
 
 /** Validates the snapshot while it adds it to the spool. @throws CommandError, StartError */
 export async function readStore(
   site: string,
   spool: Spool,
+  excerpt: StoreExcerpt,
   options: ConnectionOptions,
   terminal: Terminal,
   progress: Progress,
@@ -67,10 +75,11 @@ export async function readStore(
   let parser = new SnapshotParser();
   const newSink = async (): Promise<SnapshotSink> => {
     spool.discardPart();
+    excerpt.discard();
     parser = new SnapshotParser();
     const report = progress.step('Reading the store');
     return async (bytes) => {
-      parser.push(bytes);
+      excerpt.add(parser.push(bytes).rows ?? []);
       spool.append(bytes);
       assertWithinLimits({ storeBytes: spool.partBytes });
       report(spool.partBytes);
@@ -81,7 +90,7 @@ export async function readStore(
   // A provisioner also knows the setting if that is in its environment.
   const closesEmptyStore = readSettings(site, 'provisioner').get('empty_store') === 'closed';
   const isNew = source.isNew ?? (closesEmptyStore && !summary.hasEnrolment);
-  return { ...source, isNew, snapshot: spool.endPart(), summary };
+  return { ...source, isNew, snapshot: spool.endPart(), summary, readSpace: excerpt.finish() };
 }
 
 async function fromAnySource(
@@ -125,7 +134,9 @@ function fromProvisioner(
       if (target.restore) assertRestoredSite(target.restore, transport.address, answer);
       for await (const bytes of exportStore(transport, target.timeoutMs)) await sink(bytes);
       const from = `the provisioner at ${transport.address}`;
-      const served = { connection: options, restoreIds: answer.restores?.ids ?? [] };
+      const lacksSecrets = answer.siteProblems?.problems.some(({ kind }) => secretProblems.includes(kind));
+      const workingSince = lacksSecrets ? undefined : answer.startedAt?.getTime();
+      const served = { connection: options, restoreIds: answer.restores?.ids ?? [], workingSince };
       return { from, leftOut: [], isNew: answer.nodeKeys?.storeIsNew === true, served };
     } catch (error) {
       throw error instanceof RpcError ? toCommandError(error, target) : error;

@@ -17,6 +17,10 @@ export interface SiteContents {
   readonly files: string[];
   readonly directories: string[];
   readonly leftOut: string[];
+  /** The entries of the site's secrets_dir that are left out, because they are links to other places. */
+  readonly linkedSecrets: string[];
+  /** The absolute paths of the settings, keys and profiles, which must agree with each other. */
+  readonly configuration: string[];
 }
 
 /**
@@ -24,7 +28,13 @@ export interface SiteContents {
  * `slipway init` creates an entry with its name.
  */
 export async function listSite(site: string): Promise<SiteContents> {
-  const contents: SiteContents = { files: [], directories: [], leftOut: [] };
+  const contents: SiteContents = {
+    files: [],
+    directories: [],
+    leftOut: [],
+    linkedSecrets: [],
+    configuration: [],
+  };
   const agent = readSettings(site, 'agent');
   const dataDir = readSettings(site, 'provisioner').get('data_dir');
   // A site cannot be restored without these, so a link in place of one is followed.
@@ -36,6 +46,7 @@ export async function listSite(site: string): Promise<SiteContents> {
     [join(site, siteDirectories.replaced), 'copies of replaced files'],
     [siteFile(site, pendingRestoreFolder), 'the store of an earlier backup'],
   ]);
+  const leftOutLinks = new Set<string>();
   const whyExcluded = async (path: string) => {
     const name = basename(path);
     const stats = lstatSync(path, { throwIfNoEntry: false });
@@ -52,6 +63,7 @@ export async function listSite(site: string): Promise<SiteContents> {
       return undefined;
     if (target?.isFile() && (standard.includes(path) || isWithin(realpathSync(path), realpathSync(site))))
       return (await isArchive(path)) ? 'an earlier backup' : undefined;
+    leftOutLinks.add(path);
     return `a symbolic link, and its target ${readlinkSync(path)}`;
   };
   const visit = async (directory: string): Promise<void> => {
@@ -74,6 +86,19 @@ export async function listSite(site: string): Promise<SiteContents> {
   };
   await visit(site);
   contents.leftOut.push(...listOutside(site, used));
+  const needed = used.flatMap(({ files }) => files);
+  const secrets = needed.filter(({ isInSecretsDir }) => isInSecretsDir).map(({ path }) => path);
+  contents.linkedSecrets.push(
+    ...secrets.filter((path) => leftOutLinks.has(path)).map((path) => relative(site, path)),
+  );
+  contents.configuration.push(
+    ...siteFiles.map(({ path }) => siteFile(site, path)),
+    ...needed
+      .filter(
+        ({ setting, isInSecretsDir }) => !isInSecretsDir && !['secrets_dir', 'helper'].includes(setting),
+      )
+      .map(({ path }) => path),
+  );
   return contents;
 }
 

@@ -1,18 +1,9 @@
 // Writes the backup of a site's directory and store.
 
-import {
-  createReadStream,
-  existsSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from 'node:fs';
+import { existsSync, realpathSync, renameSync, rmSync, statSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Progress } from '../../../services/provisioner/offline/restore.js';
-import { errorCode } from '../../../shared/errors.js';
 import { syncFolder } from '../../../shared/files/replace-file.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { printable } from '../../../shared/telemetry/printable.js';
@@ -23,20 +14,21 @@ import { Spool, type Spooled } from '../../files/spool.js';
 import { metered } from '../../files/streams.js';
 import { assertNoneExist } from '../../files/write.js';
 import type { Terminal } from '../../terminal.js';
-import { findReaders, type Readers } from '../access/grant.js';
-import { type Service, sitePaths } from '../file-table.js';
+import { sitePaths } from '../file-table.js';
 import { layoutOf, mounts, stagingPrefix } from '../layout.js';
-import { type ArchiveEntry, archivePaths, packArchive, sizeOf } from './archive.js';
+import { archivePaths, packArchive, sizeOf } from './archive.js';
+import { checkBackup, type Verdict } from './check-backup.js';
+import { copySite, type SiteCopy } from './copy-site.js';
 import { encrypt } from './encryption.js';
 import { findKeys, type HeldKeys } from './held-keys.js';
-import { assertWithinLimits, limitWarnings } from './limits.js';
+import { limitWarnings } from './limits.js';
 import { removeLoadedRestore } from './loaded-restore.js';
 import { cancelOnStop } from './progress.js';
 import { isArchive, verifyArchive } from './read-archive.js';
-import { readStore, type ServedBy } from './read-store.js';
+import { readStore, type ServedBy, type SpooledStore } from './read-store.js';
 import { recordBackup } from './record-backup.js';
-import { listSite } from './site-contents.js';
 import { createStaging, removeAbandonedStaging } from './staging.js';
+import { StoreExcerpt } from './store-excerpt.js';
 
 export interface BackupOptions extends ConnectionOptions {
   readonly force?: true;
@@ -52,6 +44,25 @@ export interface Backup {
   readonly source: string;
   readonly keys: HeldKeys;
   readonly leftOut: readonly string[];
+  /** The reasons why the backup would not give a working site. */
+  readonly faults: readonly string[];
+  /** The requested file, if it exists and the faults have kept the backup from replacing it. */
+  readonly keptFile: string | undefined;
+}
+
+interface Spools {
+  /** For the store and the files. */
+  readonly input: Spool;
+  /** For the entries that the checks read. */
+  readonly excerpt: Spool;
+  /** For the archive. */
+  readonly output: Spool;
+}
+
+interface Packed {
+  readonly archive: Spooled;
+  readonly packed: Omit<Backup, 'file' | 'keptFile'>;
+  readonly served: ServedBy | undefined;
 }
 
 interface BackupJob {
@@ -62,13 +73,11 @@ interface BackupJob {
   readonly progress: Progress;
 }
 
-/** A stream costs more time than the content of a file up to this size. */
-const maxUnstreamedBytes = 64 << 10;
-/** The probe for access has limits on its time and its output. */
-const maxProbedEntries = 20_000;
+const maxCopies = 3;
 
 /**
- * Builds and verifies the archive in files without names, so that not even a crash leaves their keys behind.
+ * Builds and verifies the archive in files without names, so that not even a crash leaves their keys behind. A backup
+ * with faults is saved too, but it never replaces the requested file, and the site does not record it.
  *
  * @throws CommandError
  */
@@ -85,13 +94,21 @@ export async function writeBackup(
   const prefix = join(dirname(file), stagingPrefix);
   const startedAt = performance.now();
   return Spool.use(prefix, async (output) => {
-    const { archive, backup, served } = await Spool.use(prefix, (input) => pack(job, input, output));
+    const { archive, packed, served } = await Spool.use(prefix, (input) =>
+      Spool.use(prefix, (excerpt) => pack(job, { input, excerpt, output })),
+    );
     await verifyArchive(file, archive, { report: progress.step('Verifying the archive') });
-    await cancelOnStop(terminal, progress, (cancellable) => save(archive, { ...job, progress: cancellable }));
-    if (served === undefined) return backup;
-    await recordBackup(served.connection, startedAt, terminal);
-    removeLoadedRestore(site, served.restoreIds, terminal);
-    return backup;
+    const isFaulty = packed.faults.length > 0;
+    const keptFile = isFaulty && existsSync(file) ? file : undefined;
+    const target = keptFile === undefined ? file : await checkDestination(`${file}.faulty`, site, options);
+    await cancelOnStop(terminal, progress, (cancellable) =>
+      save(archive, { ...job, file: target, progress: cancellable }),
+    );
+    if (served !== undefined && !isFaulty) {
+      await recordBackup(served.connection, startedAt, terminal);
+      removeLoadedRestore(site, served.restoreIds, terminal);
+    }
+    return { ...packed, file: target, keptFile };
   });
 }
 
@@ -112,34 +129,11 @@ async function checkDestination(name: string, site: string, { force }: BackupOpt
   return file;
 }
 
-async function pack(
-  { site, file, options, terminal, progress }: BackupJob,
-  input: Spool,
-  output: Spool,
-): Promise<{ archive: Spooled; backup: Backup; served: ServedBy | undefined }> {
+async function pack(job: BackupJob, { input, excerpt, output }: Spools): Promise<Packed> {
+  const { site, file, options, terminal, progress } = job;
   const created = terminal.now().toISOString();
-  const contents = await listSite(site);
-  const readers = findAllReaders(site, [...contents.files, ...contents.directories]);
-  const describe = (name: string) => {
-    const { size, mode } = statSync(join(site, name));
-    return {
-      name,
-      size,
-      path: join(archivePaths.site, name),
-      mode: mode & 0o777,
-      readers: readers.get(name),
-    };
-  };
-  const files = contents.files.map(describe);
-  const directories = contents.directories
-    .map(describe)
-    .map(({ path, mode, readers }) => ({ path, mode, readers }));
-  assertWithinLimits(sizeOf(files, directories));
-  // The copies cannot change between their checksums and the packing.
-  const copies: ArchiveEntry[] = [];
-  for (const each of files)
-    copies.push({ ...each, ...(await copy(join(site, each.name), each.size, input)) });
-  const source = await readStore(site, input, options, terminal, progress);
+  const source = await readStore(site, input, new StoreExcerpt(excerpt), options, terminal, progress);
+  const { contents, files, directories, verdict } = await copyAndCheck(job, source, input);
   if (source.isAbsent && existsSync(file))
     throw new CommandError(`${file} was kept, because the site has no store: ${source.from} does not exist`);
   if (source.isNew && existsSync(file))
@@ -150,6 +144,7 @@ async function pack(
     terminal.err(
       `warning: the site's store is new and not yet open; if it replaces a lost one, keep your earlier backups\n`,
     );
+  for (const warning of verdict.warnings) terminal.err(`warning: ${printable(warning)}\n`);
   const { records, rows, last, removed } = source.summary;
   const keys = findKeys(site, contents.files);
   const leftOut = [...source.leftOut, ...contents.leftOut];
@@ -157,20 +152,30 @@ async function pack(
     leftOut.push(`${sitePaths.siteCaKey}: the site CA's key is not in the backup`);
   const about = { release: productVersion(), created, directory: site, leftOut, directories };
   // The keys come last, so that an interrupted copy or restore has most likely not reached them.
-  const entries = [{ ...source.snapshot, path: archivePaths.store, mode: 0o600 }, ...copies];
+  const entries = [{ ...source.snapshot, path: archivePaths.store, mode: 0o600 }, ...files];
   for (const warning of limitWarnings(sizeOf(entries, directories))) terminal.err(`warning: ${warning}\n`);
   const archive = await output.add(packArchive(entries, about, progress.step('Compressing')));
   const counts = { files: files.length, records, keyedEntries: rows, events: last - removed };
-  const backup = { file, counts, source: source.from, keys, leftOut };
-  return { archive, backup, served: source.served };
+  const packed = { counts, source: source.from, keys, leftOut, faults: verdict.faults };
+  return { archive, packed, served: source.served };
 }
 
-function findAllReaders(site: string, names: readonly string[]): Readers {
-  const readers = new Map<string, readonly Service[]>();
-  for (let start = 0; start < names.length; start += maxProbedEntries)
-    for (const [name, services] of findReaders(site, names.slice(start, start + maxProbedEntries)))
-      readers.set(name, services);
-  return readers;
+/** The checks read the site's own files, so their verdict holds for the copies only if no file has changed in between. */
+async function copyAndCheck(
+  { site, terminal, progress }: BackupJob,
+  { readSpace, served }: SpooledStore,
+  spool: Spool,
+): Promise<SiteCopy & { readonly verdict: Verdict }> {
+  for (let attempt = 1; ; attempt++) {
+    const copy = await copySite(site, spool);
+    const backup = { site, contents: copy.contents, readSpace, workingSince: served?.workingSince };
+    const verdict = await checkBackup(backup, terminal, progress);
+    const changed = await copy.findChanged();
+    if (changed === undefined) return { ...copy, verdict };
+    if (attempt < maxCopies) continue;
+    const warning = `${changed} keeps changing, so another version was checked; run "slipway restore --dry-run" on the backup`;
+    return { ...copy, verdict: { ...verdict, warnings: [...verdict.warnings, warning] } };
+  }
 }
 
 /** Copies the archive to its file, and encrypts it on the way if there are recipients. */
@@ -188,16 +193,4 @@ async function save(archive: Spooled, { file, options, progress }: BackupJob): P
     rmSync(staging, { recursive: true, force: true });
   }
   await syncFolder(dirname(file));
-}
-
-async function copy(from: string, size: number, to: Spool): Promise<Spooled> {
-  try {
-    return await to.add(size <= maxUnstreamedBytes ? [readFileSync(from)] : createReadStream(from));
-  } catch (cause) {
-    if (errorCode(cause) !== 'EACCES') throw cause;
-    throw new CommandError(
-      `no backup was written: this user cannot read ${printable(from)}. Run the command as root.`,
-      { cause },
-    );
-  }
 }

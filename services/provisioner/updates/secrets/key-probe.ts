@@ -7,7 +7,7 @@ import { stat } from 'node:fs/promises';
 import { messageOf } from '../../../../shared/errors.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { keyIdOf } from '../../content/profiles/secrets/cipher.js';
-import { type KeyFit, lostKeyAdvice } from '../../content/profiles/secrets/key-fit.js';
+import type { KeyFit } from '../../content/profiles/secrets/key-fit.js';
 import type { SecretStore } from '../../content/profiles/secrets/secret-store.js';
 import type { Runtime } from '../../model/runtime.js';
 import { readDigestKey } from '../deliveries/digest-key.js';
@@ -30,6 +30,9 @@ export interface KeyProblem {
 }
 
 const putBack = 'Put the right key into the file that digest_key_file names, from a backup or another member';
+
+const lostKeyAdvice =
+  'If the key is lost for good, write the output of "openssl rand -hex 32" to that file, and restart the provisioner. Then run "slipway secret delete NAME --all --force" for each secret that "slipway secret list" shows with a problem, and set those secrets again';
 
 export class KeyProbe {
   readonly #options: KeyProbeOptions;

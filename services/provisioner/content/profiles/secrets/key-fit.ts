@@ -17,10 +17,6 @@ export interface OpenedValue {
 
 const maxNames = 5;
 
-/** Completes advice on how to put the key back. */
-export const lostKeyAdvice =
-  'If the key is lost for good, write the output of "openssl rand -hex 32" to that file, and restart the provisioner. Then run "slipway secret delete NAME --all --force" for each secret that "slipway secret list" shows with a problem, and set those secrets again';
-
 /** Counts the values that a key does and does not decrypt, without keeping them. */
 export class KeyFit {
   #fitting = 0;

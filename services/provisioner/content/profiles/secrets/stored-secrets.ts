@@ -59,5 +59,10 @@ function combine(name: string, values: readonly StoredValue[]): ListedSecret {
     return { byIdentity: new Map(values.map(({ node = '', value }) => [node, value])) };
   if (values.length === 1) return shared.value;
   // Two admins can cause this at the same moment. Falling back to the shared value could give it to the wrong nodes.
-  return { problem: `${name} is stored both for all nodes and for single nodes; delete one of the two` };
+  return { problem: mixedScopeProblem(name) };
+}
+
+/** Describes a secret that has both a shared value and values for single nodes. */
+export function mixedScopeProblem(name: string): string {
+  return `${name} is stored both for all nodes and for single nodes; delete one of the two`;
 }

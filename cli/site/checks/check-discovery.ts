@@ -1,10 +1,9 @@
-// Loads the settings and files of a restored site's discovery. Unlike `config check`, it opens no listener.
+// Loads the files of discovery in a backup. Unlike `config check`, it opens no listener.
 
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
-import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
+import type { DiscoveryConfig } from '../../../services/discovery/config.js';
 import type { Clock } from '../../../shared/async/clock.js';
-import type { ConfigSource } from '../../../shared/config/load.js';
 import { ConfigError, collectProblems, type Problem } from '../../../shared/config-error.js';
 import { messageOf } from '../../../shared/errors.js';
 import { loadTls } from '../../../shared/grpc/server/load-tls.js';
@@ -15,11 +14,10 @@ import { VerificationKeySource } from '../../../shared/trust/verification-key-so
 
 /** @throws ConfigError with each problem that would prevent the start */
 export async function checkDiscoveryFiles(
-  source: ConfigSource,
+  config: DiscoveryConfig,
   clock: Clock,
   warn: (warning: string) => void,
 ): Promise<void> {
-  const { config } = loadDiscoveryConfig(source);
   const log = warningsTo('discovery', warn);
   const problems: Problem[] = [];
   const tls = await collectProblems(problems, loadTls(config.tls, { service: 'discovery', clock, log }));

@@ -1,7 +1,8 @@
-// Checks the keys and certificates of a restored site that its services do not load: the site CA's key, the operators'
+// Checks the keys and certificates of a backup that its services do not load: the site CA's key, the operators'
 // certificates and the token's signing key. It also warns about credentials that expire soon.
 
 import { createPublicKey, type X509Certificate } from 'node:crypto';
+import type { Findings } from '../../../services/provisioner/offline/inspect-site.js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { containsAuthority, parseCertificates, servicePath } from '../../../shared/tls/certificate-chain.js';
 import { certificateValidities, expiryWarnings, type Validity } from '../../../shared/tls/expiry.js';
@@ -13,12 +14,6 @@ import { readSiteToken } from '../certs/renew-token.js';
 import { sitePaths } from '../file-table.js';
 import { siteFile } from '../layout.js';
 import { readSettings } from '../settings.js';
-
-export interface Findings {
-  /** Receives a reason why the site would not work. */
-  fail(problem: string): void;
-  warn(warning: string): void;
-}
 
 const clientPairs = [
   { certificate: sitePaths.operatorCert, key: sitePaths.operatorKey },
