@@ -23,6 +23,7 @@ import { type PublishedPorts, readPublishedPorts } from '../compose-file.js';
 import { siteDirectories, siteFiles, sitePaths } from '../file-table.js';
 import type { Host } from '../hosts.js';
 import { newKeyPair } from '../key-pair.js';
+import { recordKey } from '../kubernetes/key-record.js';
 import { isOnKubernetes, isSite, layoutOf, mounts, placeOf, type SiteLayout, siteFile } from '../layout.js';
 import { ports, type SiteNetwork, siteNetwork } from '../network.js';
 import { chooseSecretsDir } from '../publishing.js';
@@ -31,6 +32,7 @@ import { createProject } from '../runtime/compose-project.js';
 import { createKubernetesFiles } from '../runtime/kubernetes.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { unitFiles } from '../runtime/systemd.js';
+import { needsNewDigestKey } from './digest-key.js';
 import { programs, readExistingSettings } from './existing-settings.js';
 import { keepEdits } from './keep-edits.js';
 import { choosePreset, type Preset, type PresetOptions } from './preset.js';
@@ -59,6 +61,8 @@ export interface CreatedSite {
   readonly settings: readonly BuiltSettings[];
   /** The paths of the copies of replaced and removed files. */
   readonly copies: readonly string[];
+  /** The path of the key for the stored secrets, if the site had none. */
+  readonly newDigestKey: string | undefined;
 }
 
 /**
@@ -81,6 +85,7 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   const plan = { site, layout, runtime, network, preset, secretsDir };
   const settings = programs.map((program) => buildSettings(program, existing[program], plan));
   const isNew = ![path('signingKey'), ...programs.map(path)].some((each) => existsSync(each));
+  const createsDigestKey = needsNewDigestKey(site, resolve(path('digestKey')));
   const seed = (await readIfExists(path('signingKey'))) ?? newKeyPair().seed.reveal();
   const signingKey = parseSiteKey(seed, path('signingKey'));
   const secrets = (await readIfExists(path('secret'))) ?? `${randomBytes(32).toString('base64url')}\n`;
@@ -111,12 +116,12 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   const keptIfPresent = [
     file('signingKey', seed),
     file('secret', secrets),
-    file('digestKey', `${randomBytes(32).toString('hex')}\n`),
     file('revokedTokens', emptyRevocationList),
     file('profiles', profilesYaml(secretsDir !== undefined, preset.helper === 'starter')),
     file('caStatements', formatStatements([])),
   ].filter((each) => !existsSync(each.path));
   const files = [...keptIfPresent, file('publicKey', rawPublicKey(signingKey.key).toString('hex'))];
+  if (createsDigestKey) files.push(file('digestKey', `${randomBytes(32).toString('hex')}\n`));
   if (preset.hasToken) {
     const token = await issueUnlimitedToken(authority.certificatePem, secret, signingKey, options);
     files.push(file('token', token), file('userData', userData(network, token)));
@@ -130,10 +135,11 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   const copies = keepEdits(directory, [...files, ...units], preset.removedFiles, now);
   for (const each of files) await writeAtomically(each, force);
   for (const each of preset.removedFiles) rmSync(each);
-  copyOwner(path('signingKey'), path('digestKey'));
+  if (existsSync(path('digestKey'))) copyOwner(path('signingKey'), path('digestKey'));
   if (preset.hasToken) copyOwner(path('signingKey'), path('token'));
   if (runtime === 'kubernetes') await createKubernetesFiles(directory);
-  return { isNew, preset, settings, copies };
+  if (runtime === 'kubernetes' && isNew) await recordKey(site);
+  return { isNew, preset, settings, copies, newDigestKey: createsDigestKey ? path('digestKey') : undefined };
 }
 
 async function issueUnlimitedToken(

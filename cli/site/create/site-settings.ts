@@ -75,6 +75,8 @@ function isKept(setting: string, { values }: SettingsEditor, { hasToken }: Prese
   // Without the unlimited token, the operator supplies the local agent's token.
   if (setting === 'jwt_file' && !hasToken)
     return has(setting) && !String(values.jwt_file).endsWith(sitePaths.token);
+  // The stored secrets need the key in the file that the site has chosen.
+  if (setting === 'digest_key_file') return has(setting);
   // The template has "publish" only if the site publishes, or is to be switched.
   if (setting === 'publish') return false;
   return has(setting) && recommendedSettings.some((each) => [each.setting, each.replaces].includes(setting));

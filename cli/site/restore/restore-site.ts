@@ -29,6 +29,7 @@ import { type Decryption, readArchive } from '../backup/read-archive.js';
 import { storeOf } from '../backup/site-store.js';
 import { createStaging } from '../backup/staging.js';
 import { type Service, services, siteDirectories, sitePaths } from '../file-table.js';
+import { recordKey } from '../kubernetes/key-record.js';
 import { isOnKubernetes, isSite, layoutOf, placeOf, siteFile } from '../layout.js';
 import { siteRevocations } from '../revocations.js';
 import { adoptProject } from '../runtime/compose-project.js';
@@ -36,6 +37,7 @@ import { createKubernetesFiles } from '../runtime/kubernetes.js';
 import type { Runtime } from '../runtime/runtime.js';
 import { isPublishing } from '../settings.js';
 import { FileSwap } from './file-swap.js';
+import { keepSecretsKey } from './keep-secrets-key.js';
 import { keepNewerCas, type NewerCas } from './newer-cas.js';
 import { relocateSite } from './relocate.js';
 import {
@@ -128,6 +130,7 @@ async function restoreStaged(job: RestoreJob): Promise<RestoredSite> {
   const oldStore = isSite(site) ? await inspectReplacedSite(site, terminal) : undefined;
   const oldFiles = await replacedEntries(site);
   const staged = join(staging, archivePaths.site);
+  const keyWarning = await keepSecretsKey({ site, staging, from: manifest.directory, progress });
   const files = await stageFiles(job, manifest);
   const revocations = siteRevocations(staged, terminal, { sites: [site, staged], connections: () => [] });
   const newerCas = await keepNewerCas(site, staged, terminal.now(), revocations);
@@ -149,6 +152,7 @@ async function restoreStaged(job: RestoreJob): Promise<RestoredSite> {
     swap.undo();
     throw error;
   }
+  if (keyWarning !== undefined) terminal.err(`warning: ${printable(keyWarning)}\n`);
   if (loaded !== undefined) rmSync(join(site, pendingRestoreFolder), { recursive: true });
   return {
     ...files,
@@ -218,8 +222,10 @@ async function stageFiles(
   keepRevokedTokens(site, staged);
   // The staged site may have gained provisioner/ only now.
   if (runtime === 'compose') keepOwnFiles(site, staged);
-  if (runtime === 'kubernetes') await createKubernetesFiles(staged);
-  else rmSync(join(staged, sitePaths.kubernetesMarker), { force: true });
+  if (runtime === 'kubernetes') {
+    await createKubernetesFiles(staged);
+    await recordKey(staged, site);
+  } else rmSync(join(staged, sitePaths.kubernetesMarker), { force: true });
   const readers = new Map<string, readonly Service[]>();
   for (const entry of [...directories, ...files]) {
     const name = relative(archivePaths.site, entry.path);
