@@ -31,6 +31,10 @@ export function describeChanges(site: string, created: CreatedSite, runtime: Run
   if (lines.length === 0) lines.push('No setting was reset.');
   else if (settings.some(({ changes }) => changes?.length))
     lines.push('All other settings in the existing files were kept.');
+  if (created.newDigestKey !== undefined)
+    lines.push(
+      `Created a new key in ${created.newDigestKey}. If the site had another, put that back, because the stored secrets need it. Otherwise, plans list each node as unknown until its next update.`,
+    );
   for (const path of preset.removedFiles) lines.push(`Removed ${path}`);
   for (const copy of copies) lines.push(`Kept the old version as ${copy}`);
   if (runtime === 'kubernetes') lines.push(...secretsReminder(site));

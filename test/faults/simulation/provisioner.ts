@@ -261,6 +261,8 @@ export class SimulatedProvisioner {
     const publishing = this.#published?.startPublishing({
       ...parts,
       provisioner: this.#provisioner,
+      // The simulation has no key file.
+      keyProbe: { poll: async () => {}, problem: undefined },
       flushEvents: () => this.proc.during(async () => {}),
       peers: this.#peers?.peerSettings ?? withoutPeers,
       offer: async (bundle, signal) => await this.#peers?.planPeers.offer(bundle, signal),
