@@ -108,7 +108,7 @@ describe('.gitignore', () => {
     const { site, file, target, ok } = await siteToBackUp();
     rmSync(join(site, '.gitignore'));
     writeProfiles(site, 'our [vault]');
-    write(site, { 'hook.txt': 'password' });
+    write(site, { 'hook.txt': 'password'.repeat(4) });
     write(site, { 'balancer.yaml': 'password' }, 0o600);
     const webhook = '{ name: a, url: "https://example.invalid/password", secret_file: hook.txt }';
     appendFileSync(join(site, 'provisioner.yaml'), `webhooks: [${webhook}]\n`);
@@ -272,10 +272,10 @@ describe('a restored site', () => {
   );
 
   test('keeps the relative paths of profiles that cannot be loaded', async () => {
-    const { site, file, target, ok } = await siteToBackUp();
+    const { site, file, target, ok, run } = await siteToBackUp();
     writeProfiles(site);
     rmSync(join(site, 'nodes.csv'));
-    await ok('backup', file);
+    expect((await run('backup', file)).code).toBe(1);
     await ok('restore', file, target, '--compose');
     expect(readFileSync(join(target, 'provisioner/profiles.yaml'))).toEqual(
       readFileSync(join(site, 'profiles.yaml')),
