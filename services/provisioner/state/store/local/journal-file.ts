@@ -78,7 +78,7 @@ export async function extendJournal(path: string, entries: readonly unknown[]): 
 }
 
 /** Yields the complete lines, in batches. */
-async function* readLines(path: string): AsyncGenerator<Buffer[]> {
+export async function* readLines(path: string): AsyncGenerator<Buffer[]> {
   const splitter = new LineSplitter();
   try {
     for await (const chunk of createReadStream(path, { highWaterMark: 1 << 20 })) yield splitter.push(chunk);
@@ -113,9 +113,13 @@ function formatLine(entry: unknown): string {
 
 /** Returns undefined if the line is damaged. */
 export function parseLine(line: Buffer): unknown {
+  return isIntact(line) ? JSON.parse(line.toString('utf8', checksumLength + 1)) : undefined;
+}
+
+/** Returns true if the line matches its checksum. */
+export function isIntact(line: Buffer): boolean {
   const json = line.subarray(checksumLength + 1);
-  const isIntact = json.length > 0 && line.toString('latin1', 0, checksumLength) === checksumOf(json);
-  return isIntact ? JSON.parse(json.toString()) : undefined;
+  return json.length > 0 && line.toString('latin1', 0, checksumLength) === checksumOf(json);
 }
 
 function checksumOf(json: string | Buffer): string {
