@@ -1,6 +1,7 @@
 // Lists the files that Slipway creates in a site. Mounts, owners, .gitignore, backups and restores follow this table.
 
 import { approvalFileNames, parseApprovals } from '../../services/provisioner/offline/ca-approvals.js';
+import { runMarkerFile } from '../../services/provisioner/offline/run-marker.js';
 import { parseCertificates } from '../../shared/tls/certificate-chain.js';
 import { parseStatements } from '../../shared/trust/ca-statement.js';
 import { decodeToken } from '../../shared/trust/compact-token.js';
@@ -58,6 +59,7 @@ const table = {
   compose: file('docker-compose.yml', 'host', 'public', isText, 'merged'),
   composeEnv: adopted(file('.env', 'host', 'public', isText, 'merged')),
   kubernetesMarker: adopted(file('on-kubernetes.txt', 'host', 'public', isText, 'kept')),
+  runMarker: adopted(file(runMarkerFile, 'host', 'public', isText, 'kept')),
   helmValues: adopted(file('helm-values.yaml', 'host', 'public', isText, 'kept')),
   dashboardToken: adopted(file('dashboard.token', 'host', 'secret', isText, 'kept')),
 

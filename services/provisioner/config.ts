@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
 import {
   commonFields,
@@ -27,6 +27,7 @@ import {
 import { type ConfigSource, chooseFile, type Loaded, loadConfig } from '../../shared/config/load.js';
 import { rule } from '../../shared/config/rule.js';
 import { ConfigError } from '../../shared/config-error.js';
+import { isWithin } from '../../shared/model/file-rules.js';
 import { proxyVariableFor } from '../../shared/net/proxy-variables.js';
 import { defaultPorts } from '../../shared/net/typed-address.js';
 import type { Secret } from '../../shared/trust/secret.js';
@@ -501,6 +502,8 @@ export type ProvisionerConfig = Settings & {
   readonly member?: MemberConfig;
   /** The path of the {@link pendingRestoreFolder}, if it exists. */
   readonly pendingRestore?: string;
+  /** The directory of the configuration file, if `data_dir` is inside it. */
+  readonly siteDirectory?: string;
 };
 
 /** The folder beside the configuration file in which `slipway restore` leaves a store for the provisioner to load. */
@@ -527,6 +530,7 @@ export function loadProvisionerConfig(source: ConfigSource): Loaded<ProvisionerC
     ...settings,
     ...(settings.publish && { profiles: undefined }),
     ...(existsSync(pendingRestore) && { pendingRestore }),
+    ...(isWithin(settings.data_dir, dirname(file)) && { siteDirectory: dirname(file) }),
     features,
     tokens: tokensOf(settings),
     ...digestKey,

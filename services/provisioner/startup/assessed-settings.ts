@@ -98,6 +98,7 @@ export const settingEffects: Effects<ProvisionerConfig> = {
   run_timeout: 'NONE',
   shutdown_grace: 'NONE',
   site: 'NONE',
+  siteDirectory: 'NONE',
   token: 'NONE',
   token_file: 'NONE',
   tokens: 'NONE',

@@ -21,6 +21,7 @@ import { LocalOwnershipStore } from '../state/store/local/ownership.js';
 import { PauseFile } from '../state/store/local/pause-file.js';
 import { PauseMemo } from '../state/store/local/pause-memo.js';
 import { openRecordJournal } from '../state/store/local/record-journal.js';
+import { markAsRun } from '../state/store/local/run-marker.js';
 import { WebhookFile } from '../state/store/local/webhook-file.js';
 import type { NodeRecordStore } from '../state/store/node-record-store.js';
 import type { OwnershipStore } from '../state/store/ownership-store.js';
@@ -55,7 +56,7 @@ export interface StoreContext extends Pick<Runtime, 'clock' | 'log'> {
 }
 
 type StoreConfig = Pick<ProvisionerConfig, 'data_dir' | 'site' | 'events' | 'member'> &
-  Partial<Pick<ProvisionerConfig, 'node_keys' | 'pendingRestore'>>;
+  Partial<Pick<ProvisionerConfig, 'node_keys' | 'pendingRestore' | 'siteDirectory'>>;
 
 /** @throws StartError if the storage is in use by another process, or cannot be opened */
 export async function openStores(config: StoreConfig, context: StoreContext): Promise<Stores> {
@@ -69,6 +70,7 @@ export async function openStores(config: StoreConfig, context: StoreContext): Pr
       progress,
     ));
   if (restored) context.log.warn({ event: 'store_restored', ...restored }, 'loaded the store from a backup');
+  if (config.siteDirectory !== undefined) await markAsRun(config.siteDirectory);
   return config.member === undefined
     ? openEmbedded(config, context)
     : openShared(config, config.member, context);
