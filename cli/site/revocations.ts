@@ -1,14 +1,14 @@
 // Looks up revoked keys and tokens for the commands, in a site's `revoked_tokens` files and in the provisioner's store.
 
+import { Option } from 'commander';
 import { addressVariable } from '../../client/settings.js';
 import { ignoreErrors, messageOf } from '../../shared/errors.js';
-import type {
-  ListRevokedOperatorsResponse,
-  RevokedOperator,
-} from '../../shared/gen/slipway/provisioner/v1/operators.js';
+import type { RevokedOperator } from '../../shared/gen/slipway/provisioner/v1/operators.js';
+import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { keySha256 } from '../../shared/trust/ca-pin.js';
 import { isRevoked, readEntries, type TokenNames } from '../../shared/trust/revoked-tokens.js';
+import { CommandError } from '../command-error.js';
 import { withFirstConnection } from '../connection/first-connection.js';
 import { type ConnectionOptions, resolveTarget } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
@@ -18,11 +18,13 @@ import { contextOf } from './context.js';
 import { sitePaths } from './file-table.js';
 import { siteFile } from './layout.js';
 import { certificatesIn, openSite } from './operators.js';
+import { readSettings } from './settings.js';
+import { readStoreDirectly, unopenedStore } from './stored-revocations.js';
 
 type Output = Pick<Terminal, 'env' | 'err'>;
 
 export interface RevocationSources {
-  /** The directories of the sites whose files are read. */
+  /** The directories of the sites whose files are read. If the provisioner does not answer, so is the first one's store. */
   readonly sites: readonly string[];
   /** Returns the connections to the provisioner, or none if it is stopped. Each is tried only if those before it fail. */
   readonly connections: () => readonly ConnectionOptions[];
@@ -34,59 +36,83 @@ export interface FoundRevocations extends Revocations {
   readonly stored: readonly RevokedOperator[];
   /** The sources that could not be read completely. */
   readonly unchecked: readonly { readonly source: 'file' | 'store'; readonly error: unknown }[];
+  /** The error of the call to the provisioner. Undefined if it has answered. */
+  readonly callError: unknown;
+}
+
+export interface AssumeOption {
+  readonly assumeNotRevoked?: true | undefined;
+}
+
+export interface LookupOptions extends Partial<RevocationSources>, AssumeOption {
+  /** Replaces {@link assumeFlag} in the error, for a command that has another flag. */
+  readonly override?: string;
+}
+
+interface StoreAnswer {
+  readonly stored: readonly RevokedOperator[];
+  readonly hasToken: boolean;
+  /** Set if the store may have further revocations. */
+  readonly error?: unknown;
+  readonly callError?: unknown;
 }
 
 /** A site that is down must not hold up its own repair for long. */
 const timeoutMs = 5_000;
 
-const recheckAdvice =
-  '. A revoked admin or token may get a valid successor, so check "slipway operator list" and "slipway token list" once the site runs';
+const assumeFlag = '--assume-not-revoked';
+
+const places = { file: 'revoked_tokens', store: "the provisioner's store" } as const;
+
+/** Returns the flag of the commands that renew a site's own admin or token. */
+export function assumeOption(): Option {
+  return new Option(
+    assumeFlag,
+    "renew an admin's certificate or a token even if the revocations cannot be read",
+  );
+}
 
 /** Reads every source that is available. Never rejects. */
 export async function readRevocations(
-  { sites, connections, token }: RevocationSources,
+  sources: RevocationSources,
   terminal: Output,
 ): Promise<FoundRevocations> {
+  const { sites, token } = sources;
   const unchecked: FoundRevocations['unchecked'][number][] = [];
   const entries = new Set<string>();
   const skipFile = (error: unknown) => void unchecked.push({ source: 'file', error });
   for (const path of sites.flatMap((site) => filesOf(site, skipFile)))
     await readEntries(path, entries).catch(skipFile);
-  let response: ListRevokedOperatorsResponse = { revoked: [] };
-  try {
-    response = await askProvisioner(connections(), token, terminal);
-    if (token !== undefined && response.tokenRevoked === undefined)
-      throw new Error('a provisioner before 0.6.0 reports revoked tokens only to "slipway token list"');
-  } catch (error) {
-    unchecked.push({ source: 'store', error });
-  }
-  for (const { keyHash } of response.revoked) entries.add(`sha256:${keyHash}`);
+  const { stored, hasToken, error, callError } = await askProvisioner(sources, terminal).catch(
+    (cause: unknown) => askStore(sources, terminal, cause),
+  );
+  if (error !== undefined) unchecked.push({ source: 'store', error });
+  for (const { keyHash } of stored) entries.add(`sha256:${keyHash}`);
   return {
     hasKey: (keyHash) => entries.has(`sha256:${keyHash}`),
-    hasToken: response.tokenRevoked === true || (token !== undefined && isRevoked(entries, token)),
-    stored: response.revoked,
+    hasToken: hasToken || (token !== undefined && isRevoked(entries, token)),
+    stored,
     unchecked,
+    callError,
   };
 }
 
 /** Prints a warning for each source that could not be read. */
-export function warnOfUnchecked({ unchecked }: FoundRevocations, { err }: Output, advice = ''): void {
-  for (const { source, error } of unchecked) {
-    const place = source === 'file' ? 'revoked_tokens' : "the provisioner's store";
-    err(`warning: could not check the revocations in ${place}: ${printable(messageOf(error))}${advice}\n`);
-  }
+export function warnOfUnchecked({ unchecked }: FoundRevocations, { err }: Output): void {
+  for (const { source, error } of unchecked)
+    err(`warning: could not check the revocations in ${places[source]}: ${printable(messageOf(error))}\n`);
 }
 
 /**
  * Returns the lookup for a command that issues a site's credentials. It reads the sources at its first use, and warns
  * about those that it cannot read.
  *
- * @param sources replace the site's own files, connections and token
+ * @param options can replace the site's own files, connections and token
  */
 export function siteRevocations(
   site: string,
   terminal: Output,
-  sources: Partial<RevocationSources> = {},
+  { assumeNotRevoked, override = assumeFlag, ...sources }: LookupOptions = {},
 ): RevocationLookup<FoundRevocations> {
   const load = async () => {
     const own = {
@@ -95,17 +121,29 @@ export function siteRevocations(
       token: await readSiteToken(site),
     };
     const found = await readRevocations({ ...own, ...sources }, terminal);
-    warnOfUnchecked(found, terminal, recheckAdvice);
+    warnOfUnchecked(found, terminal);
     return found;
   };
   let loading: Promise<FoundRevocations> | undefined;
+  const read = () => {
+    loading ??= load();
+    return loading;
+  };
   return {
-    read: () => {
-      loading ??= load();
-      return loading;
+    read,
+    assertChecked: async (credential) => {
+      const found = await read();
+      if (found.unchecked.length > 0 && !assumeNotRevoked) throw uncheckedError(credential, found, override);
     },
     warn: (message) => terminal.err(`warning: ${printable(message)}\n`),
   };
+}
+
+function uncheckedError(credential: string, { unchecked }: FoundRevocations, flag: string): Error {
+  const unread = [...new Set(unchecked.map(({ source }) => places[source]))].join(' and ');
+  return new CommandError(
+    `cannot check whether ${credential} is revoked, so it was not renewed. Repeat the command once ${unread} can be checked, or pass ${flag} if you are sure that it is not revoked.`,
+  );
 }
 
 /**
@@ -151,12 +189,41 @@ function filesOf(site: string, onError: (error: unknown) => void): readonly stri
 
 /** @throws the first connection's error if all fail */
 async function askProvisioner(
-  connections: readonly ConnectionOptions[],
-  token: TokenNames | undefined,
+  { sites: [site], connections, token }: RevocationSources,
   terminal: Output,
-): Promise<ListRevokedOperatorsResponse> {
+): Promise<StoreAnswer> {
   const request = { tokenFingerprint: token?.fingerprint, tokenId: token?.id };
-  return await withFirstConnection(connections, terminal, ({ client, call }) =>
-    call(client.listRevokedOperators, request),
-  );
+  const mayBeNew = site !== undefined && readSettings(site, 'provisioner').get('empty_store') === 'closed';
+  return await withFirstConnection(connections(), terminal, async ({ client, call }) => {
+    const { revoked, tokenRevoked } = await call(client.listRevokedOperators, request);
+    if (token !== undefined && tokenRevoked === undefined)
+      throw new Error('a provisioner before 0.6.0 reports revoked tokens only to "slipway token list"');
+    const status = mayBeNew ? await call(ProvisionerServiceService.getStatus, {}) : undefined;
+    const error = status?.nodeKeys?.storeIsNew ? new Error(unopenedStore) : undefined;
+    return { stored: revoked, hasToken: tokenRevoked === true, error };
+  });
+}
+
+/** Never rejects. */
+async function askStore(
+  { sites: [site], token }: RevocationSources,
+  terminal: Output,
+  callError: unknown,
+): Promise<StoreAnswer> {
+  const nothing = { stored: [], hasToken: false, callError };
+  if (site === undefined) return { ...nothing, error: callError };
+  const withCause = (why: string) =>
+    new Error(`${why}, and the provisioner has not answered: ${messageOf(callError)}`);
+  try {
+    const { revocations, whyIncomplete } = await readStoreDirectly(site, terminal);
+    const operators = [...(revocations?.operators ?? [])];
+    return {
+      stored: operators.map(([keyHash, { name, by, at }]) => ({ keyHash, name, by, time: new Date(at) })),
+      hasToken: token !== undefined && revocations?.tokens.has(token.fingerprint) === true,
+      error: whyIncomplete === undefined ? undefined : withCause(whyIncomplete),
+      callError,
+    };
+  } catch (error) {
+    return { ...nothing, error: withCause(messageOf(error)) };
+  }
 }

@@ -30,11 +30,11 @@ import {
   sshKeysOf,
   statementsOf,
 } from '../../site/ca/rotation-files.js';
-import { reissueSiteCredentials } from '../../site/certs/renew.js';
+import { assertReissuable, reissueSiteCredentials } from '../../site/certs/renew.js';
 import { type CaKind, caKinds } from '../../site/file-table.js';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
 import { limitToSite } from '../../site/own-connection.js';
-import { siteRevocations } from '../../site/revocations.js';
+import { type AssumeOption, assumeOption, siteRevocations } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
 import { checkServices, type ServiceCheck } from './check-services.js';
 import { approveCas, fetchCas, fetchServices } from './loaded.js';
@@ -48,7 +48,7 @@ import {
   skipWarnings,
 } from './rotation-notes.js';
 
-interface Options extends ConnectionOptions, SiteChoice {
+interface Options extends ConnectionOptions, SiteChoice, AssumeOption {
   readonly skip?: string[];
   readonly skipUnreachable?: true;
   readonly yes?: true;
@@ -88,7 +88,8 @@ export function defineRotate(ca: Command, terminal: Terminal): void {
     )
     .option('--skip-unreachable', 'do not wait for discovery instances that cannot be reached')
     .option('-y, --yes', 'confirm that outside clients, images and operators are ready')
-    .option('--again', 'start a rotation of a CA that has been rotated before');
+    .option('--again', 'start a rotation of a CA that has been rotated before')
+    .addOption(assumeOption());
   addConnectionOptions(command, 'provisioner').action(async (named: CaKind[], given: Options) => {
     const site = findSite(given, terminal);
     const options = limitToSite(site, given, terminal.env);
@@ -218,7 +219,11 @@ async function approve(
 
 async function takeStep(call: Call, before: Rotation, step: Step): Promise<void> {
   const { site, cas, options, terminal } = call;
-  const lookUp = () => siteRevocations(site, terminal, { connections: () => [options] });
+  const lookUp = () =>
+    siteRevocations(site, terminal, {
+      connections: () => [options],
+      assumeNotRevoked: options.assumeNotRevoked,
+    });
   let revocations = lookUp();
   const revoked = cas.includes('site') && step !== 'finish' ? await revocations.read() : undefined;
   const conditions = before.written ? checklist(site, before, step, revoked) : [];
@@ -229,6 +234,8 @@ async function takeStep(call: Call, before: Rotation, step: Step): Promise<void>
     // The question may have been open for a long time.
     revocations = lookUp();
   }
+  const reissues = step === 'switch' && cas.includes('site');
+  if (reissues) await assertReissuable(site, revocations);
   if (!isDeepStrictEqual(readRotations(site).at(-1), before))
     throw new CommandError('another call has continued the rotation; run the command again');
 
@@ -237,8 +244,7 @@ async function takeStep(call: Call, before: Rotation, step: Step): Promise<void>
   await saveRotation({ ...rotation, written: false });
   try {
     for (const file of writes) await writeAtomically(file, true);
-    if (step === 'switch' && cas.includes('site'))
-      await reissueSiteCredentials(site, terminal.now(), revocations);
+    if (reissues) await reissueSiteCredentials(site, terminal.now(), revocations);
   } catch (cause) {
     throw new CommandError(
       `the step is incomplete: ${messageOf(cause)}. Fix that, and run the command again`,

@@ -15,7 +15,7 @@ import { dayMs, periodOf } from '../../site/certs/lifetimes.js';
 import { siteDirectories, siteFiles } from '../../site/file-table.js';
 import { collectHost } from '../../site/hosts.js';
 import { isSite } from '../../site/layout.js';
-import { siteRevocations } from '../../site/revocations.js';
+import { type AssumeOption, assumeOption, siteRevocations } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
 import { defineRenew } from './renew-command.js';
 
@@ -45,16 +45,18 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
       collectName,
     )
     .option('--force', 'renew the certificates, keeping the existing CA')
+    .addOption(assumeOption())
     .addHelpText('after', notes)
     .action(async (directory: string, options: DevOptions) => {
       const site = resolve(directory, '..');
+      const { assumeNotRevoked } = options;
       const made = await makeDevelopmentCertificates({
         directory,
         days: options.days,
         hosts: options.host ?? [],
         clients: clientsOf(options),
         force: options.force === true,
-        revocations: isSite(site) ? siteRevocations(site, terminal) : undefined,
+        revocations: isSite(site) ? siteRevocations(site, terminal, { assumeNotRevoked }) : undefined,
         now: terminal.now(),
       });
       terminal.out(report(made));
@@ -69,7 +71,7 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
     });
 }
 
-interface DevOptions extends Partial<Record<PersonRole, readonly string[]>> {
+interface DevOptions extends AssumeOption, Partial<Record<PersonRole, readonly string[]>> {
   readonly days: number;
   readonly host?: readonly string[];
   readonly force?: true;

@@ -14,8 +14,12 @@ import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
 import { collectHost } from '../../site/hosts.js';
 import { secretsReminder } from '../../site/kubernetes/reminder.js';
 import { isSite, systemDirectory } from '../../site/layout.js';
-import { connectionsTo, siteRevocations } from '../../site/revocations.js';
+import { type AssumeOption, assumeOption, connectionsTo, siteRevocations } from '../../site/revocations.js';
 import type { Terminal } from '../../terminal.js';
+
+interface Options extends SiteChoice, AssumeOption {
+  readonly host?: string[];
+}
 
 export function defineRenew(certs: Command, terminal: Terminal): void {
   certs
@@ -31,32 +35,32 @@ export function defineRenew(certs: Command, terminal: Terminal): void {
       "add a host name or IP address to the services' certificates (repeatable)",
       collectHost,
     )
-    .action(
-      async (directory: string | undefined, { host = [], ...choice }: SiteChoice & { host?: string[] }) => {
-        if (directory !== undefined && (choice.site ?? choice.context) !== undefined)
-          throw new UsageError('pass only one of DIR, --site and --context');
-        const place = locate(directory === undefined ? choice : { site: directory }, terminal);
-        const { site } = place;
-        const revocations =
-          site === undefined
-            ? undefined
-            : siteRevocations(site, terminal, {
-                connections: () => connectionsTo(site, terminal, choice.context),
-              });
-        const results = await renewCredentials({ ...place, hosts: host, revocations, now: terminal.now() });
-        terminal.out(results.map(lineOf).join(''));
-        const states = results.map(({ state }) => state);
-        if (states.includes('renewed')) {
-          terminal.out(
-            '\nRunning services reload these files. Copy them to each other machine that uses them.\n',
-          );
-          for (const line of secretsReminder(place.site)) terminal.out(`${line}\n`);
-          if (place.site === systemDirectory) startFailedUnits(terminal);
-        }
-        if (states.includes('failed')) throw new SilentExitError(exitCodes.failed);
-        if (!states.includes('renewed')) terminal.out('\nNothing is due.\n');
-      },
-    );
+    .addOption(assumeOption())
+    .action(async (directory: string | undefined, { host = [], assumeNotRevoked, ...choice }: Options) => {
+      if (directory !== undefined && (choice.site ?? choice.context) !== undefined)
+        throw new UsageError('pass only one of DIR, --site and --context');
+      const place = locate(directory === undefined ? choice : { site: directory }, terminal);
+      const { site } = place;
+      const revocations =
+        site === undefined
+          ? undefined
+          : siteRevocations(site, terminal, {
+              connections: () => connectionsTo(site, terminal, choice.context),
+              assumeNotRevoked,
+            });
+      const results = await renewCredentials({ ...place, hosts: host, revocations, now: terminal.now() });
+      terminal.out(results.map(lineOf).join(''));
+      const states = results.map(({ state }) => state);
+      if (states.includes('renewed')) {
+        terminal.out(
+          '\nRunning services reload these files. Copy them to each other machine that uses them.\n',
+        );
+        for (const line of secretsReminder(place.site)) terminal.out(`${line}\n`);
+        if (place.site === systemDirectory) startFailedUnits(terminal);
+      }
+      if (states.includes('failed')) throw new SilentExitError(exitCodes.failed);
+      if (!states.includes('renewed')) terminal.out('\nNothing is due.\n');
+    });
 }
 
 function locate(choice: SiteChoice, terminal: Terminal): Pick<RenewOptions, 'directory' | 'site'> {

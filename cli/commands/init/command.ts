@@ -1,5 +1,6 @@
 // The `slipway init` command.
 
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { contextNameRule, isContextName } from '../../../client/contexts.js';
@@ -12,10 +13,11 @@ import { withIdentities } from '../../connection/connect.js';
 import { storeOf } from '../../site/backup/site-store.js';
 import { contextOf, operatorContext, type SiteContext, saveSiteContext } from '../../site/context.js';
 import { createSite } from '../../site/create/create-site.js';
+import { sitePaths } from '../../site/file-table.js';
 import { type Host, parseHost } from '../../site/hosts.js';
-import { isOnKubernetes, isSite, layoutOf } from '../../site/layout.js';
+import { isOnKubernetes, isSite, layoutOf, siteFile } from '../../site/layout.js';
 import { siteNetwork } from '../../site/network.js';
-import { siteRevocations } from '../../site/revocations.js';
+import { type AssumeOption, assumeOption, siteRevocations } from '../../site/revocations.js';
 import { findContainerEngine } from '../../site/runtime/container-engine.js';
 import { installSite, type Runtime } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
@@ -24,7 +26,7 @@ import type { Terminal } from '../../terminal.js';
 import { describeChanges } from './changes.js';
 import { nextSteps } from './next-steps.js';
 
-interface Options {
+interface Options extends AssumeOption {
   readonly host: Host;
   readonly name?: string;
   readonly production?: true;
@@ -65,6 +67,7 @@ export function defineInit(init: Command, terminal: Terminal): void {
       parseSiteName,
     )
     .option('--force', 'write an existing site again')
+    .addOption(assumeOption())
     .option(
       '--publish',
       'take the profiles from "slipway apply" instead of files, and make the operator an admin',
@@ -102,7 +105,9 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
   // Fail before the first file is written if the provisioner could not start.
   if (needsEventLogHere(site, runtime, terminal)) loadLmdb();
   const engine = runtime === 'compose' ? findContainerEngine(site, terminal) : undefined;
-  const isReplaced = isSite(directory);
+  // A site that has lost its settings still has its credentials.
+  const isReplaced = isSite(directory) || existsSync(siteFile(site, sitePaths.operatorCert));
+  const { assumeNotRevoked } = options;
   const created = await createSite({
     directory,
     host: options.host,
@@ -112,7 +117,7 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
     publish: (options.publish ?? options.kubernetes ?? options.production) === true,
     runtime,
     isRootless: engine?.isRootless,
-    revocations: isReplaced ? siteRevocations(site, terminal) : undefined,
+    revocations: isReplaced ? siteRevocations(site, terminal, { assumeNotRevoked }) : undefined,
     now: terminal.now(),
   });
   const network = siteNetwork(options.host);

@@ -38,6 +38,7 @@ import { ports } from '../../site/network.js';
 import { certificatesIn, type Holder, holdersOf, type OperatorSite, openSite } from '../../site/operators.js';
 import { connectionsTo, siteRevocations } from '../../site/revocations.js';
 import { readReportAddress, readSettings } from '../../site/settings.js';
+import { noteThatSiteRuns } from '../../site/stored-revocations.js';
 import type { Terminal } from '../../terminal.js';
 import { describeFailure } from './known.js';
 import { checkPemDirectory, connectionLines, pemFiles, pemPaths } from './pem-files.js';
@@ -60,17 +61,13 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
   const sources = {
     connections: () => connectionsTo(site.directory, terminal, options.context),
     token: undefined,
+    override: '--admin',
   };
   const lookup = siteRevocations(site.directory, terminal, sources);
   const revoked = earlier.length === 0 ? undefined : await lookup.read();
-  const unread = revoked?.unchecked.map(({ source }) => source) ?? [];
   const chosen = personRoles.find((each) => options[each]);
   const role = chosen ?? roleToKeep(earlier, revoked);
-  const wasAdmin = roleToKeep(earlier, undefined) === 'admin';
-  if (wasAdmin && chosen === undefined && unread.includes('file'))
-    throw new CommandError(
-      `cannot check whether the admin ${name} is revoked; correct revoked_tokens, or pass --admin or --operator`,
-    );
+  if (role === 'admin' && chosen === undefined) await lookup.assertChecked(`the admin ${name}`);
   const uris = roleUris(role);
   if (!site.rolesOf(uris.map((value) => ({ kind: 'URI', value }))).has(role))
     throw new CommandError(
@@ -134,9 +131,10 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
       `Wrote ca.pem, cert.pem and key.pem to ${pem}. Keep key.pem private.\n` +
         `${connectionLines(site, addresses.provisioner).join('\n')}\n`,
     );
-  const whyUnrecorded = unread.includes('store')
-    ? 'it has not answered'
-    : await record(site, cert, sources.connections, terminal);
+  const whyUnrecorded =
+    revoked?.callError === undefined
+      ? await record(site, cert, sources.connections, terminal)
+      : 'it has not answered';
   if (whyUnrecorded !== undefined)
     terminal.out(
       `The provisioner has not recorded the certificate yet: ${printable(whyUnrecorded)}\n` +
@@ -147,7 +145,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     lookup.warn(
       `${name} was revoked, and the new certificate gives access again with the ${role} role; if that is a mistake, ${undo}`,
     );
-  else if (unread.length > 0 && chosen === undefined)
+  else if (revoked?.unchecked.length && chosen === undefined)
     lookup.warn(
       `${name} has the ${role} role, but may have been revoked; check "slipway operator list" once the site runs, and if so, ${undo}`,
     );
@@ -167,6 +165,7 @@ async function record(
   try {
     const holders = holdersOf(site, () => {});
     const ignored = await recordAtProvisioner(site.directory, holders, connections(), terminal);
+    await noteThatSiteRuns(site.directory);
     const { raw } = new X509Certificate(pem);
     const isIgnored = ignored.some(({ certificate }) => certificate.raw.equals(raw));
     return isIgnored ? 'its tls.ca or tls.roles does not accept the certificate' : undefined;

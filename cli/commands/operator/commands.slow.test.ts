@@ -220,17 +220,10 @@ it("issues an admin only on request, and renews the role of a name's latest cert
     const { subjectAltName = '' } = new X509Certificate(JSON.parse(readFileSync(file, 'utf8')).cert);
     return { roles: subjectAltName.replaceAll('URI:slipway:role:', ''), err };
   };
-  const admin = {
-    roles: 'operator, admin',
-    err: expect.stringMatching(/^warning: could not check the revocations in the provisioner's store: .*\n$/),
-  };
-  const renewed = {
-    roles: 'operator, admin',
-    err: expect.stringContaining('eve has the admin role, but may have been revoked'),
-  };
+  const admin = { roles: 'operator, admin', err: '' };
   const demoted = { roles: 'operator', err: expect.stringContaining("also has an admin's certificate") };
   expect(await add()).toEqual({ roles: 'operator', err: '' });
-  expect([await add('--admin'), await add()]).toEqual([admin, renewed]);
+  expect([await add('--admin'), await add()]).toEqual([admin, admin]);
   expect([await add('--operator'), await add()]).toEqual([demoted, demoted]);
   expect((await run('operator', 'add', 'eve', '--admin', '--viewer')).code).toBe(2);
   await add('--admin');

@@ -57,7 +57,9 @@ export async function listOperators(options: ListOptions, terminal: Terminal): P
     if (site === undefined) throw error;
     warn(`some revocations may be missing: ${messageOf(error)}`);
   }
-  const isServed = revocations.unchecked.every(({ source }) => source !== 'store');
+  const isServed = revocations.callError === undefined;
+  if (!isServed && revocations.unchecked.every(({ source }) => source !== 'store'))
+    warn(`some certificates may be missing: ${messageOf(revocations.callError)}`);
   const { listing, live } = isServed ? await askProvisioner(connections(), terminal) : unanswered;
   for (const gap of gapsOf(listing)) warn(`some certificates may be missing: ${gap}`);
   if (site === undefined && listing.error !== undefined)

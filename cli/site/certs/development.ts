@@ -146,19 +146,30 @@ async function wantedMembers({ directory, clients, grantsAdmin }: DevelopmentOpt
   return [...standard, ...additional];
 }
 
-/** Returns the clients whose current certificate is revoked. */
+/** Returns the clients whose current certificate is revoked. @throws CommandError if that is unknown for an admin */
 async function revokedClients(
   wanted: readonly Member[],
-  { directory, revocations }: DevelopmentOptions,
+  { directory, revocations, grantsAdmin }: DevelopmentOptions,
 ): Promise<Set<Member>> {
   const revoked = new Set<Member>();
   for (const member of wanted.filter(({ isService }) => !isService)) {
-    const current = tryParseCertificate(
-      (await readIfExists(pathsOf(directory, member.name).certificate)) ?? '',
-    );
-    if (current && (await revocations?.read())?.hasKey(keySha256(current))) revoked.add(member);
+    const keepsAdmin = member.role === 'admin' && !grantsAdmin;
+    if (await isClientRevoked(directory, { name: member.name, keepsAdmin }, revocations)) revoked.add(member);
   }
   return revoked;
+}
+
+/** Call it before replacing a client's certificate. @throws CommandError if the answer is unknown, and `keepsAdmin` is true */
+export async function isClientRevoked(
+  directory: string,
+  { name, keepsAdmin }: { readonly name: string; readonly keepsAdmin: boolean },
+  revocations: RevocationLookup | undefined,
+): Promise<boolean> {
+  const current = tryParseCertificate((await readIfExists(pathsOf(directory, name).certificate)) ?? '');
+  if (current === undefined || revocations === undefined) return false;
+  if ((await revocations.read()).hasKey(keySha256(current))) return true;
+  if (keepsAdmin) await revocations.assertChecked(`the admin certificate ${name}.pem`);
+  return false;
 }
 
 /** Keeps a client's certificate, so that it can be revoked by name. Returns the copy's path. */

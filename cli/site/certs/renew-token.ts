@@ -39,7 +39,7 @@ export async function renewToken(
   const pinsAnotherCa = pin !== undefined && !matchesPin(oldClaims, pin);
   const needsRenewal = pinsAnotherCa || isDue(period, now);
   if (!needsRenewal) return { path, state: 'kept', until: period.until };
-  if ((await revocations?.read())?.hasToken) {
+  if (await isTokenRevoked(site, revocations)) {
     const note = 'It is revoked, so it was not renewed. Create tokens with "slipway user-data".';
     return { path, state: 'kept', until: period.until, note };
   }
@@ -58,6 +58,18 @@ export async function renewToken(
   const nextStep = 'Put the new token into the images that have the old one.';
   const note = warning === undefined ? nextStep : `${nextStep} ${warning}`;
   return { path, state: 'renewed', until: expiresAt * 1000, note };
+}
+
+/** Call it before replacing the site's token. @throws CommandError if the answer is unknown */
+export async function isTokenRevoked(
+  site: string,
+  revocations: RevocationLookup | undefined,
+): Promise<boolean> {
+  if (revocations === undefined || (await readIfExists(siteFile(site, sitePaths.token))) === undefined)
+    return false;
+  if ((await revocations.read()).hasToken) return true;
+  await revocations.assertChecked(sitePaths.token);
+  return false;
 }
 
 /** Returns undefined if the site has no readable token. */

@@ -12,11 +12,18 @@ import { type IssuedCertificate, renewCertificate } from '../../../shared/trust/
 import { writeAtomically } from '../../files/write.js';
 import { siteDirectories, sitePaths } from '../file-table.js';
 import { siteFile } from '../layout.js';
-import { makeDevelopmentCertificates, members } from './development.js';
-import { coversHost, inspectAuthority, isIssuedBy, pathsOf, readIfExists } from './inspect.js';
+import { isClientRevoked, makeDevelopmentCertificates, members } from './development.js';
+import {
+  coversHost,
+  inspectAuthority,
+  isAdminCertificate,
+  isIssuedBy,
+  pathsOf,
+  readIfExists,
+} from './inspect.js';
 import { dayMs, isDue, lifetimeDays, periodOf, type Renewal, validity } from './lifetimes.js';
 import { announceRenewal, renewAuthority } from './renew-authority.js';
-import { renewToken } from './renew-token.js';
+import { isTokenRevoked, renewToken } from './renew-token.js';
 import type { RevocationLookup } from './revocation-lookup.js';
 
 export interface RenewOptions {
@@ -65,6 +72,14 @@ export async function renewCredentials(options: RenewOptions): Promise<Renewal[]
     renewToken(site, issuer && new X509Certificate(issuer.certificatePem), now, options.revocations),
   );
   return results;
+}
+
+/** Lets a caller fail before it writes anything. @throws CommandError if {@link reissueSiteCredentials} would */
+export async function assertReissuable(site: string, revocations: RevocationLookup): Promise<void> {
+  const directory = join(site, siteDirectories.certificates);
+  const keepsAdmin = await isAdminCertificate(directory, 'operator');
+  await isClientRevoked(directory, { name: 'operator', keepsAdmin }, revocations);
+  await isTokenRevoked(site, revocations);
 }
 
 /** Issues new keys, certificates and a token under the CA that matches certs/ca-key.pem. @throws CommandError */
@@ -128,7 +143,8 @@ async function renewMember(
   const wouldHelp = dates.notAfter.getTime() > until || from > now.getTime();
   if (added.length === 0 && !(wouldHelp && isDue({ from, until }, now, days * dayMs)))
     return { path, state: 'kept', until };
-  if (!isService && (await revocations?.read())?.hasKey(keySha256(current)))
+  const keepsAdmin = await isAdminCertificate(directory, name);
+  if (!isService && (await isClientRevoked(directory, { name, keepsAdmin }, revocations)))
     return { path, state: 'kept', until, note: 'Its key is revoked, so it was not renewed.' };
   const renewed = await renewCertificate(String(current), { ...dates, hosts: added }, issuer);
   await writeAtomically({ path, text: renewed + chain.join(''), isPrivate: false }, true);

@@ -1,4 +1,8 @@
 // Defines the revocations as the code that issues a site's credentials uses them.
+//
+// A successor gets the admin role or a token's validity only from a predecessor that is known not to be revoked. If a
+// source of revocations cannot be read, that takes an explicit flag. For example, "certs renew" on a stopped Compose site
+// renews the services' certificates, but fails for provisioning.jwt, because the store is on a volume.
 
 export interface Revocations {
   hasKey(keyHash: string): boolean;
@@ -9,6 +13,13 @@ export interface Revocations {
 export interface RevocationLookup<Found extends Revocations = Revocations> {
   /** Calls the provisioner once, so call it before replacing the files that the connection needs. Never rejects. */
   read(): Promise<Found>;
+  /**
+   * Call it before renewing an admin's certificate or a token that {@link read} does not list.
+   *
+   * @param credential completes "cannot renew"
+   * @throws CommandError if a source could not be read, unless the user has passed the flag
+   */
+  assertChecked(credential: string): Promise<void>;
   /** Prints a warning about a revoked credential. */
   warn(message: string): void;
 }

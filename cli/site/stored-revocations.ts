@@ -1,0 +1,75 @@
+// Reads the revocations in a site's store directly, for a provisioner that does not answer.
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { pendingRestoreFolder } from '../../services/provisioner/config.js';
+import { pendingFiles } from '../../services/provisioner/offline/restore.js';
+import {
+  readStoredRevocations,
+  type StoredRevocations,
+} from '../../services/provisioner/offline/revocations.js';
+import { markAsRun } from '../../services/provisioner/offline/run-marker.js';
+import { ignoreErrors } from '../../shared/errors.js';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
+import { isWithin } from '../../shared/model/file-rules.js';
+import type { Terminal } from '../terminal.js';
+import { storeOf } from './backup/site-store.js';
+import { sitePaths } from './file-table.js';
+import { isOnKubernetes, layoutOf, siteFile } from './layout.js';
+import { readSettings } from './settings.js';
+
+export interface StoreReading {
+  /** Undefined if the site has no store. */
+  readonly revocations: StoredRevocations | undefined;
+  /** Set if the store is no evidence that nothing else was revoked. */
+  readonly whyIncomplete: string | undefined;
+}
+
+export const unopenedStore = 'it is new and has not been opened, so it may replace a lost one';
+
+/** @throws if the store is out of this command's reach, damaged or unreadable */
+export async function readStoreDirectly(
+  site: string,
+  terminal: Pick<Terminal, 'env' | 'err'>,
+): Promise<StoreReading> {
+  if (isOnKubernetes(site)) throw new Error('it is in the Kubernetes cluster');
+  const store = storeOf(site, terminal);
+  if (store.url === undefined && layoutOf(site) === 'compose') throw new Error('it is on a Compose volume');
+  const revocations = await readStoredRevocations(store);
+  return { revocations, whyIncomplete: whyIncomplete(site, store.dataDir, revocations) };
+}
+
+/** Records that the site's provisioner has answered. It may run on another host, and leave no trace in this directory. */
+export async function noteThatSiteRuns(site: string): Promise<void> {
+  if (!isInContainers(site)) await markAsRun(site);
+}
+
+function whyIncomplete(
+  site: string,
+  dataDir: string,
+  stored: StoredRevocations | undefined,
+): string | undefined {
+  if (awaitsRestore(site, stored)) return 'a restore waits for the provisioner to load it';
+  if (stored === undefined) return hasNeverRun(site, dataDir) ? undefined : 'it is missing or empty';
+  const closesEmptyStore = readSettings(site, 'provisioner').get('empty_store') === 'closed';
+  return closesEmptyStore && !stored.hasEnrolment ? unopenedStore : undefined;
+}
+
+/** A container cannot delete a restore that it has loaded. */
+function awaitsRestore(site: string, stored: StoredRevocations | undefined): boolean {
+  const folder = siteFile(site, pendingRestoreFolder);
+  if (!existsSync(folder)) return false;
+  const request = join(folder, pendingFiles.request);
+  const id = ignoreErrors(() => String(JSON.parse(readTextFile(request, maxFileBytes.configuration)).id));
+  return id === undefined || id !== stored?.restoreId;
+}
+
+/** Only a provisioner whose data_dir is in the site's directory is sure to have left the marker there. */
+function hasNeverRun(site: string, dataDir: string): boolean {
+  if (isInContainers(site) || !isWithin(dataDir, site)) return false;
+  return !existsSync(dataDir) && !existsSync(siteFile(site, sitePaths.runMarker));
+}
+
+function isInContainers(site: string): boolean {
+  return layoutOf(site) === 'compose' || isOnKubernetes(site);
+}
