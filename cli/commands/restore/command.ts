@@ -20,6 +20,7 @@ import { restoreCommands } from '../../site/kubernetes/advice.js';
 import { siteFile } from '../../site/layout.js';
 import type { NewerCas } from '../../site/restore/newer-cas.js';
 import { type RestoredSite, type RestoreOptions, restoreSite } from '../../site/restore/restore-site.js';
+import { assumeOption } from '../../site/revocations.js';
 import { type ContainerEngine, findContainerEngine } from '../../site/runtime/container-engine.js';
 import { installSite } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
@@ -52,6 +53,7 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
       ).conflicts(['systemd', 'compose']),
     )
     .option('--force', 'replace existing files and an existing store, and keep copies of them')
+    .addOption(assumeOption())
     .option('--cluster-url-file <FILE>', 'use the PostgreSQL database whose URL is in this file')
     .addOption(
       new Option('--no-cluster', "use data_dir instead of the backup's database").conflicts('clusterUrlFile'),

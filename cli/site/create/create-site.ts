@@ -18,6 +18,7 @@ import { copyOwner, writeAtomically } from '../../files/write.js';
 import { createAuthorities } from '../certs/authorities.js';
 import { makeDevelopmentCertificates } from '../certs/development.js';
 import { lifetimeDays } from '../certs/lifetimes.js';
+import { isTokenRevoked } from '../certs/renew-token.js';
 import type { RevocationLookup } from '../certs/revocation-lookup.js';
 import { type PublishedPorts, readPublishedPorts } from '../compose-file.js';
 import { siteDirectories, siteFiles, sitePaths } from '../file-table.js';
@@ -90,6 +91,7 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   const signingKey = parseSiteKey(seed, path('signingKey'));
   const secrets = (await readIfExists(path('secret'))) ?? `${randomBytes(32).toString('base64url')}\n`;
   const secret = newestSecret(secrets, path('secret'));
+  const keepsToken = preset.hasToken && (await isTokenRevoked(site, revocations));
 
   if (layout === 'compose') {
     // An invalid compose file must fail before anything is written.
@@ -102,7 +104,8 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   const { authority } = await makeDevelopmentCertificates({
     directory: join(directory, siteDirectories.certificates),
     hosts: [host.name],
-    grantsAdmin: publish,
+    // Only a flag gives the role to a certificate that may have lost it.
+    grantsAdmin: options.publish || (publish && !existsSync(path('operatorCert'))),
     revocations,
     force,
     now,
@@ -123,7 +126,13 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   const files = [...keptIfPresent, file('publicKey', rawPublicKey(signingKey.key).toString('hex'))];
   if (createsDigestKey) files.push(file('digestKey', `${randomBytes(32).toString('hex')}\n`));
   if (preset.hasToken) {
-    const token = await issueUnlimitedToken(authority.certificatePem, secret, signingKey, options);
+    const revokedToken = keepsToken ? await readIfExists(path('token')) : undefined;
+    if (keepsToken)
+      revocations?.warn(
+        `${sitePaths.token} was revoked, so it was not renewed; create tokens with "slipway user-data"`,
+      );
+    const token =
+      revokedToken?.trim() ?? (await issueUnlimitedToken(authority.certificatePem, secret, signingKey, now));
     files.push(file('token', token), file('userData', userData(network, token)));
   }
   for (const { path, text } of settings) files.push({ path, text, isPrivate: false });
@@ -146,12 +155,8 @@ async function issueUnlimitedToken(
   authorityPem: string,
   secret: Secret,
   signingKey: SigningKey,
-  { revocations, now }: SiteOptions,
+  now: Date,
 ): Promise<string> {
-  if ((await revocations?.read())?.hasToken)
-    revocations?.warn(
-      `${sitePaths.token} was revoked, and is replaced with a valid token; revoke that too if the site must have none`,
-    );
   const nowSeconds = Math.floor(now.getTime() / 1000);
   const expiresAt = nowSeconds + lifetimeDays.token * 86_400;
   const pin = pinOf(new X509Certificate(authorityPem));

@@ -9,7 +9,7 @@ import { keysOf, wouldAccept } from '../../../shared/trust/ca-statement.js';
 import { recoverApprovals } from '../ca/approvals.js';
 import { type Rotation, readRotations, rotationSteps, rotationsDirectory } from '../ca/rotation.js';
 import { statementsOf } from '../ca/rotation-files.js';
-import { reissueSiteCredentials } from '../certs/renew.js';
+import { assertReissuable, reissueSiteCredentials } from '../certs/renew.js';
 import type { RevocationLookup } from '../certs/revocation-lookup.js';
 import type { SiteFile } from '../file-table.js';
 import { type CaKind, caKinds, filesOfCa, siteFiles, sitePaths } from '../file-table.js';
@@ -56,6 +56,7 @@ export async function keepNewerCas(
   }
   await recoverApprovals(staged);
   if (stale.some(({ restore }) => restore === 'issued')) {
+    await assertReissuable(staged, revocations);
     const isReissued = await reissueSiteCredentials(staged, now, revocations).then(
       () => true,
       () => false,

@@ -31,7 +31,7 @@ import { createStaging } from '../backup/staging.js';
 import { type Service, services, siteDirectories, sitePaths } from '../file-table.js';
 import { recordKey } from '../kubernetes/key-record.js';
 import { isOnKubernetes, isSite, layoutOf, placeOf, siteFile } from '../layout.js';
-import { siteRevocations } from '../revocations.js';
+import { type AssumeOption, siteRevocations } from '../revocations.js';
 import { adoptProject } from '../runtime/compose-project.js';
 import { createKubernetesFiles } from '../runtime/kubernetes.js';
 import type { Runtime } from '../runtime/runtime.js';
@@ -48,7 +48,7 @@ import {
   replacedEntries,
 } from './replaced-site.js';
 
-export interface RestoreOptions {
+export interface RestoreOptions extends AssumeOption {
   readonly systemd?: true;
   readonly compose?: true;
   readonly kubernetes?: true;
@@ -132,7 +132,11 @@ async function restoreStaged(job: RestoreJob): Promise<RestoredSite> {
   const staged = join(staging, archivePaths.site);
   const keyWarning = await keepSecretsKey({ site, staging, from: manifest.directory, progress });
   const files = await stageFiles(job, manifest);
-  const revocations = siteRevocations(staged, terminal, { sites: [site, staged], connections: () => [] });
+  const revocations = siteRevocations(staged, terminal, {
+    sites: [site, staged],
+    connections: () => [],
+    assumeNotRevoked: options.assumeNotRevoked,
+  });
   const newerCas = await keepNewerCas(site, staged, terminal.now(), revocations);
   await keepOperators(site, staged, terminal.err);
   await prepareSnapshot(job, files.runtime, oldStore);
