@@ -4,11 +4,13 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { describeOperatorList, siteWithLaptops } from '../support/operator-list-suite.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
+import { describeRenewals } from '../support/renewal-suite.js';
 
 const postgres = sharedPostgres();
 const createDatabase = async () => (await postgres().createDatabase()).url;
 
 describeOperatorList(createDatabase);
+describeRenewals(createDatabase);
 
 test("a name covers another member's caller, also while the database is down", async () => {
   const { root, start, add } = await siteWithLaptops(await createDatabase());

@@ -14,10 +14,10 @@ import { keySha256 } from '../../shared/trust/ca-pin.js';
 import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { siteToBackUp, storesOf } from '../support/backup-suite.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
+import { beginSwitch } from '../support/renewal-suite.js';
 
 vi.setConfig({ testTimeout: 120_000 });
 
-const unchecked = "could not check the revocations in the provisioner's store";
 const inYears = (years: number) => new Date(Date.now() + years * 365 * 86_400_000);
 const isAdmin = (pem: string) => new X509Certificate(pem).subjectAltName?.includes('role:admin');
 
@@ -63,13 +63,6 @@ async function setUp(place: string) {
   return { site, file, token, run, read, add, start, asStayer };
 }
 
-/** Leaves a rotation of the site CA where its next call issues the certificates. */
-async function beginSwitch(site: string): Promise<void> {
-  const rotation = await createRotation(site, ['site'], undefined, new Date());
-  for (const { path, text } of missingWrites(site, { ...rotation, step: 'add' })) writeFileSync(path, text);
-  await saveRotation({ ...rotation, step: 'switch', written: false });
-}
-
 describe.each(['store', 'file'])('with revocations in the %s', (place) => {
   test('the lists and token verify show them, and operator add and certs renew do not undo them', async () => {
     const { site, token, run, read, add, start, asStayer } = await setUp(place);
@@ -100,7 +93,7 @@ describe.each(['store', 'file'])('with revocations in the %s', (place) => {
     "%s --force does not renew the site's admin as an admin",
     { tags: 'extended' },
     async (command) => {
-      const { site, run, read, start } = await setUp(place);
+      const { site, token, run, read, start } = await setUp(place);
       await start();
       const argv =
         command === 'init' ? ['init', site, '--host', '127.0.0.1'] : ['certs', 'dev', join(site, 'certs')];
@@ -108,6 +101,7 @@ describe.each(['store', 'file'])('with revocations in the %s', (place) => {
       expect([code, isAdmin(read('certs/operator.pem'))]).toEqual([0, false]);
       expect(err).toContain('operator.pem was revoked');
       expect(err.includes('provisioning.jwt was revoked')).toBe(command === 'init');
+      expect(read('provisioning.jwt')).toBe(token);
     },
   );
 
@@ -122,18 +116,18 @@ describe.each(['store', 'file'])('with revocations in the %s', (place) => {
     expect([isAdmin(read('certs/operator.pem')), read('provisioning.jwt')]).toEqual([false, token]);
   });
 
-  test('certs renew repairs an expired site, and says that it could not check the store', {
+  test('certs renew repairs an expired site, and does not renew the token', {
     tags: 'extended',
   }, async () => {
     const { site, token, run, read } = await setUp(place);
     expect(await run(['certs', 'renew', site], inYears(11))).toMatchObject({
       code: 0,
-      err: expect.stringContaining(unchecked),
+      err: place === 'store' ? '' : expect.stringContaining('it is missing or empty'),
     });
-    expect(read('provisioning.jwt') === token).toBe(place === 'file');
+    expect(read('provisioning.jwt')).toBe(token);
   });
 
-  test('a restore that reissues certificates applies the file, and says that it could not check the store', {
+  test('a restore that reissues certificates renews neither the admin role nor the token', {
     tags: 'extended',
   }, async () => {
     const { site, file, token, run, read } = await setUp(place);
@@ -145,10 +139,9 @@ describe.each(['store', 'file'])('with revocations in the %s', (place) => {
     writeFileSync(join(site, 'certs/viewer.pem'), 'damaged');
     expect(await run(['restore', file, site, '--force'])).toMatchObject({
       code: 0,
-      err: expect.stringContaining(unchecked),
+      err: expect.stringContaining('operator.pem was revoked'),
     });
-    expect(read('provisioning.jwt') === token).toBe(place === 'file');
-    expect(isAdmin(read('certs/operator.pem'))).toBe(place === 'store');
+    expect([isAdmin(read('certs/operator.pem')), read('provisioning.jwt')]).toEqual([false, token]);
   });
 });
 
