@@ -51,6 +51,11 @@ it('continues a rollout after a restart, and lets an operator stop and resume it
     results: [{ result: 'SUCCEEDED' }, { result: 'UNFINISHED' }],
     untouched: ['n3'],
   });
+  const needsFollowUp = async () =>
+    JSON.parse((await run('rollout', '--json')).out).rollouts[0].needsFollowUp;
+  expect(await needsFollowUp()).toBe(true);
+  expect((await run('rollout', 'stop', id, '--abandon')).code).toBe(0);
+  expect(await needsFollowUp()).toBe(false);
   void logged('restart_requested', 2).then(() => reboot(2));
   expect(await run('rollout', 'resume', id)).toMatchObject({
     code: 1,

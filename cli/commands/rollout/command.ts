@@ -41,6 +41,7 @@ interface Options extends ConnectionOptions, EndFlags {
   readonly verbose?: true;
   readonly follow?: true;
   readonly detach?: true;
+  readonly abandon?: true;
 }
 
 type Action = (call: Call, id: string, options: Options, terminal: Terminal) => Promise<void>;
@@ -71,7 +72,7 @@ export function defineRollout(command: Command, terminal: Terminal): void {
     'stop <ID>',
     'Stop a change or a rollout, or cancel the updates that its absent nodes have missed',
     stop,
-  );
+  ).option('--abandon', 'leave its remaining nodes as they are, so that it no longer needs attention');
   define('resume <ID>', 'Continue a stopped rollout with its untouched nodes', resume)
     .option('--detach', 'return at once')
     .option('--allow-absent', allowAbsentHelp);
@@ -104,6 +105,11 @@ const stop: Action = async (call, id, options, terminal) => {
   // A change that runs may have no rollout yet, or may wait for machines after it.
   if (item.change?.active) await call(changes.stopChange, { id: item.change.id });
   else if (item.rollout) await call(rollouts.stopRollout, { id: item.rollout.id });
+  if (options.abandon && item.rollout) {
+    const { abandoned } = await call(rollouts.stopRollout, { id: item.rollout.id, abandon: true });
+    if (!abandoned)
+      throw new CommandError('cannot abandon the rollout: the provisioner is too old; upgrade it');
+  }
   await report(call, item, { json: options.json, connection: options }, terminal);
 };
 

@@ -119,6 +119,7 @@ const waitCache = { maxEntries: 200, ttlMs: 2_000 };
 const idSchema = z.object({
   id: z.guid('is not the full ID of a rollout; "slipway rollout list" shows them').toLowerCase(),
 });
+const stopSchema = idSchema.extend({ abandon: z.boolean().optional() });
 const pageSchema = idSchema.extend({ offset: z.number().min(0) });
 
 /** Creates the rollout engine and its service. The caller starts the engine with `watch`, and closes it. */
@@ -128,8 +129,14 @@ export function rolloutService(
   const { site, services, membership, log } = options;
   const { store } = site;
   const fleet = rolloutFleet(services);
-  const rollouts = new Rollouts({ ...site, membership, log, fleet });
   const attention = new RolloutAttention({ ...site, ...options.attention });
+  const rollouts = new Rollouts({
+    ...site,
+    membership,
+    log,
+    fleet,
+    unresolved: () => attention.unresolved(),
+  });
   const toWire = (rollout: Rollout) => toWireRollout(rollout, site);
   const waits = new TtlCache<string, { readonly waitingFor: string | undefined }>(site.clock, waitCache);
   const withWait = async (rollout: Rollout): Promise<WireRollout> => {
@@ -175,9 +182,10 @@ export function rolloutService(
       const positions = untouchedPositions(found(id, await store.get(id)), offset, maxPageSize);
       return { identities: await store.identities(id, positions) };
     }),
-    stopRollout: handler(idSchema, async ({ id }, by) => ({
-      rollout: toWire(found(id, await rollouts.stop(id, by))),
-    })),
+    stopRollout: handler(stopSchema, async ({ id, abandon }, by) => {
+      const rollout = found(id, await (abandon ? rollouts.abandon(id, by) : rollouts.stop(id, by)));
+      return { rollout: toWire(rollout), abandoned: rollout.isAbandoned };
+    }),
     resumeRollout: handler(idSchema, async ({ id }, by) => ({
       rollout: toWire(found(id, await rollouts.resume(id, by))),
     })),

@@ -1,8 +1,10 @@
+import { v7 } from 'uuid';
 import { describe, expect, it } from 'vitest';
 import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
 import type { ContentFailure } from '../../model/content-failure.js';
 import { RolloutAttention, type RolloutUndo } from './attention.js';
 import type { RolloutRequest } from './rollouts.js';
+import { withAbsent } from './transitions.js';
 
 /** Runs an update that fails on b. Another member then evaluates it. */
 async function failedUpdate(over: Partial<RolloutRequest> = {}) {
@@ -24,7 +26,20 @@ async function failedUpdate(over: Partial<RolloutRequest> = {}) {
     undoOf: async () => state.undo,
   });
   const read = async () => (await attention.list()).find((each) => each.id === id);
-  return { site, start, assess, state, read, isStopped: async () => (await read())?.needsFollowUp };
+  /** Adds later rollouts that fill the history, and prunes it. */
+  const prune = async () => {
+    const { store } = site.member().context;
+    const [newest] = await store.list();
+    const endedAt = site.clock.now() + 1;
+    for (let count = 0; newest !== undefined && count < 100; count++)
+      await store.create({ ...newest, id: v7(), operation: 'RESTART', state: 'FINISHED', endedAt }, []);
+    await store.prune(
+      endedAt,
+      () => false,
+      () => attention.unresolved(),
+    );
+  };
+  return { site, start, assess, state, read, prune, isStopped: async () => (await read())?.needsFollowUp };
 }
 
 describe('a failed profile', () => {
@@ -93,10 +108,42 @@ describe('a stopped rollout needs attention', () => {
     expect(await isStopped()).toBe(false);
   });
 
-  it('for at most seven days', async () => {
-    const { site, isStopped } = await failedUpdate();
-    const later = site.clock.now() + 7 * 86_400_000;
+  it('however long ago it stopped, until it is abandoned', async () => {
+    const { site, read, isStopped } = await failedUpdate();
+    const later = site.clock.now() + 900 * 86_400_000;
     site.clock.now = () => later;
+    const { id = '', advice } = (await read()) ?? {};
+    expect([await isStopped(), advice]).toEqual([true, expect.stringContaining(`stop ${id} --abandon`)]);
+    await site.member().rollouts.abandon(id, 'ann');
     expect(await isStopped()).toBe(false);
   });
+
+  it('but not again if a later edit outdates its nodes', async () => {
+    const { site, isStopped } = await failedUpdate();
+    for (const name of 'abcde') site.change(name, { becameCurrentAt: site.clock.now() + 1 });
+    expect(await isStopped()).toBe(false);
+  });
+
+  it('even after a hundred later ones', async () => {
+    const { site, read, prune, isStopped } = await failedUpdate();
+    const id = (await read())?.id ?? '';
+    await prune();
+    expect(await isStopped()).toBe(true);
+    await site.member().rollouts.abandon(id, 'ann');
+    await prune();
+    expect(await read()).toBeUndefined();
+  });
+});
+
+it('a finished rollout stays stored while a node misses its update', async () => {
+  const { site, assess, read, prune } = await failedUpdate();
+  await site.member().context.store.change((await read())?.id ?? '', (it) => ({
+    ...withAbsent(it, { position: 4, identity: 'e' }, ''),
+    state: 'FINISHED',
+  }));
+  await prune();
+  expect(await read()).toBeDefined();
+  assess('CURRENT');
+  await prune();
+  expect(await read()).toBeUndefined();
 });

@@ -6,7 +6,9 @@ import { shortChange } from '../../../../shared/model/change-id.js';
 import { shortRevision } from '../../../../shared/model/profiles-revision.js';
 import type { ContentFailure } from '../../model/content-failure.js';
 import type { NodeRecord } from '../../model/node-record.js';
+import { isStillMissed } from '../../monitoring/diagnosis/updates.js';
 import type { RolloutSite } from './context.js';
+import { missedUpdateOf } from './pending-updates.js';
 import { hasEditedNextNode } from './planned.js';
 import { absentPositions, isActive, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
 
@@ -48,7 +50,6 @@ export interface ListedRollout extends Rollout, RolloutFailure {
   readonly advice: string | undefined;
 }
 
-const followUpMs = 7 * 86_400_000;
 /** Bounds the remaining nodes whose records each poll reads for a stopped rollout. */
 const sampleSize = 50;
 
@@ -77,6 +78,22 @@ export class RolloutAttention {
     }
     this.lastListed = listed;
     return listed;
+  }
+
+  /** Returns the IDs of the rollouts that need an operator, or whose update a node still misses. */
+  async unresolved(): Promise<Set<string>> {
+    const ids = new Set<string>();
+    const missedLater = new Set<string>();
+    for (const rollout of await this.list()) {
+      const absent = rollout.operation === 'UPDATE' ? await this.#site.store.absentNodes(rollout) : [];
+      const names = absent.map(({ identity }) => identity).filter((name) => !missedLater.has(name));
+      for (const name of names) missedLater.add(name);
+      const isMissed = (await this.#records(sample(names))).some(
+        (record) => record.state === 'CONFIRMED' && isStillMissed(record, missedUpdateOf(rollout)),
+      );
+      if (rollout.needsFollowUp || rollout.servesFailedProfile || isMissed) ids.add(rollout.id);
+    }
+    return ids;
   }
 
   async failureOf(rollout: Rollout): Promise<RolloutFailure> {
@@ -112,9 +129,9 @@ export class RolloutAttention {
 
   /** Returns true if a remaining node still needs the operation, and no later rollout has taken that node over. */
   async #needsFollowUp(rollout: Rollout, later: readonly Rollout[]): Promise<boolean> {
-    const { store, clock } = this.#site;
-    const { id, state, operation, force, isWithdrawn, endedAt = 0 } = rollout;
-    if (state !== 'STOPPED' || isWithdrawn || clock.now() - endedAt >= followUpMs) return false;
+    const { store } = this.#site;
+    const { id, state, operation, force, isWithdrawn, isAbandoned, endedAt = 0 } = rollout;
+    if (state !== 'STOPPED' || isWithdrawn || isAbandoned) return false;
     let names = await store.identities(id, sampleOfRemaining(rollout));
     const successors = later.filter((each) => each.operation === operation && !each.isWithdrawn);
     for (const successor of successors) {
@@ -123,9 +140,7 @@ export class RolloutAttention {
     }
     const remaining = await this.#records(names);
     if (operation !== 'UPDATE' || force) return remaining.some(({ retiredAt }) => retiredAt === undefined);
-    return remaining.some(
-      (record) => record.state === 'CONFIRMED' && !record.assessment?.isFrozen && !hasCurrentProfile(record),
-    );
+    return remaining.some((record) => stillNeedsUpdate(record, endedAt));
   }
 
   /** Returns those of the names that the rollout has selected. */
@@ -153,11 +168,12 @@ function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
   if (servesFailedProfile)
     return `${declined}${undoAdvice(rollout)}, or repair the failed nodes and update them. ${failures}`;
   if (!needsFollowUp) return undefined;
+  const abandon = `To leave its remaining nodes as they are, run "slipway rollout stop ${id} --abandon"`;
   if (!canResume)
-    return `The profiles have changed since rollout ${id}. Run "slipway plan", which shows what is left to do`;
+    return `The profiles have changed since rollout ${id}. Run "slipway plan", which shows what is left to do. ${abandon}`;
   const resume = `run "slipway rollout resume ${id}" while the site is ready and not paused`;
-  if (counts.FAILED > 0) return `${failures}. Fix their cause, then ${resume}`;
-  return `To continue, ${resume}`;
+  if (counts.FAILED > 0) return `${failures}. Fix their cause, then ${resume}. ${abandon}`;
+  return `To continue, ${resume}. ${abandon}`;
 }
 
 function undoAdvice({ undoChange, undoRevision, undoFailedOn }: RolloutFailure): string {
@@ -181,6 +197,13 @@ function sampleOfRemaining(rollout: Rollout): number[] {
   for (let offset = 0; offset < untouched; offset += Math.ceil(untouched / sampleSize))
     positions.push(...untouchedPositions(rollout, offset, 1));
   return positions;
+}
+
+/** A node that has been current or provisioned since the rollout's end is outdated only by a later edit. */
+function stillNeedsUpdate(record: NodeRecord, endedAt: number): boolean {
+  const { state, assessment, confirmed, becameCurrentAt = 0 } = record;
+  if (state !== 'CONFIRMED' || assessment?.isFrozen || hasCurrentProfile(record)) return false;
+  return Math.max(becameCurrentAt, confirmed?.at ?? 0) <= endedAt;
 }
 
 /** Returns false for a helper's node, because an assessment never calls the helper. */

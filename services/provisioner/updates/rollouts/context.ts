@@ -68,6 +68,8 @@ export interface RolloutFleet {
 export interface RolloutContext extends RolloutSite {
   readonly fleet: RolloutFleet;
   readonly membership: Pick<Membership, 'self' | 'view' | 'hasLease'>;
+  /** Returns the IDs of the ended rollouts that a problem or a finding depends on, which must not be pruned. */
+  unresolved?(): Promise<ReadonlySet<string>>;
   /** Aborted when the process stops. */
   readonly signal: AbortSignal;
   readonly log: Pick<Logger, 'info' | 'warn'>;

@@ -291,8 +291,13 @@ export class RolloutStore {
    * Deletes the ended rollouts beyond the limits, oldest first, and the expired claims of ended rollouts.
    *
    * @param isWaiting selects the rollouts with missed updates, to which the limits apply separately
+   * @param unresolved returns the IDs of the rollouts that stay even beyond the limits
    */
-  async prune(now: number, isWaiting: (rollout: Rollout) => boolean): Promise<void> {
+  async prune(
+    now: number,
+    isWaiting: (rollout: Rollout) => boolean,
+    unresolved?: () => Promise<ReadonlySet<string>>,
+  ): Promise<void> {
     const held: Listed<Claim>[] = [];
     for await (const page of this.#claims.pages()) held.push(...page);
     const all = await this.list();
@@ -302,19 +307,14 @@ export class RolloutStore {
     const endOf = ({ endedAt, startedAt }: Rollout) => endedAt ?? startedAt + creationMs;
     const ended = all.filter((rollout) => !isActive(rollout) && endOf(rollout) <= now);
     ended.sort((a, b) => endOf(b) - endOf(a));
-    await this.#deleteExcess(ended.filter(isWaiting));
-    await this.#deleteExcess(ended.filter((rollout) => !isWaiting(rollout)));
-  }
-
-  async #deleteExcess(ended: readonly Rollout[]): Promise<void> {
     for (const { id, state } of ended) if (state === 'HIDDEN') await this.#delete(id);
     const listed = ended.filter(({ state }) => state !== 'HIDDEN');
-    const maxNodes = Math.max(maxEnded.nodes, ...listed.map(({ nodes }) => nodes * maxEnded.ofLargest));
-    let nodes = 0;
-    for (const [index, rollout] of listed.entries()) {
-      nodes += rollout.nodes;
-      if (index >= maxEnded.rollouts || nodes > maxNodes) await this.#delete(rollout.id);
-    }
+    const excess = [listed.filter(isWaiting), listed.filter((rollout) => !isWaiting(rollout))].flatMap(
+      excessOf,
+    );
+    if (excess.length === 0) return;
+    const kept = await unresolved?.();
+    for (const { id } of excess) if (!kept?.has(id)) await this.#delete(id);
   }
 
   async #delete(id: string): Promise<void> {
@@ -330,4 +330,15 @@ export class RolloutStore {
     if (page === undefined) throw new Error(`the page ${key} is missing`);
     return schema.parse(page);
   }
+}
+
+/** Returns the rollouts beyond {@link maxEnded}. */
+function excessOf(newestFirst: readonly Rollout[]): Rollout[] {
+  const maxNodes = Math.max(maxEnded.nodes, ...newestFirst.map(({ nodes }) => nodes * maxEnded.ofLargest));
+  let nodes = 0;
+  for (const [index, rollout] of newestFirst.entries()) {
+    nodes += rollout.nodes;
+    if (index >= maxEnded.rollouts || nodes > maxNodes) return newestFirst.slice(index);
+  }
+  return [];
 }

@@ -58,6 +58,8 @@ export const rolloutSchema = z.object({
   publishedBy: text.optional(),
   /** True once an undo has withdrawn that change. */
   isWithdrawn: z.boolean().optional(),
+  /** True if an operator has decided that its remaining nodes need no operation. A resume clears it. */
+  isAbandoned: z.boolean().optional(),
   /** The store's ID at the start or the last resume. Another one shows that the store has gone back in time. */
   storeId: text.optional(),
   /** Until when an absent node receives the update. */

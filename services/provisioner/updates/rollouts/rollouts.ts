@@ -108,8 +108,8 @@ export class Rollouts {
     { id: _id, offset: _offset, nodes, ...request }: RolloutPart,
     by: string,
   ): Promise<Rollout> {
-    const { store, clock } = this.#context;
-    await store.prune(clock.now(), (it) => this.#isWaiting(it));
+    const { store } = this.#context;
+    await this.#prune();
     if ((await store.list()).filter(isDraft).length >= maxActive) {
       const message = `${maxActive} uploads of rollouts are unfinished; each is deleted after an hour`;
       throw new ControlError('QUEUE_FULL', 'ROLLOUTS_LIMIT', message);
@@ -192,6 +192,18 @@ export class Rollouts {
     return rollout;
   }
 
+  /** Stops a rollout, and ends the report of its remaining work. */
+  async abandon(id: string, by: string): Promise<Rollout | undefined> {
+    const found = await this.stop(id, by);
+    if (found === undefined || found.isAbandoned) return found;
+    const rollout = await this.#context.store.change(id, (it) => ({ ...it, isAbandoned: true }));
+    this.#context.log.info(
+      { event: 'rollout_abandoned', rollout: id, by },
+      'rollout abandoned by an operator',
+    );
+    return rollout;
+  }
+
   async resume(id: string, by: string): Promise<Rollout | undefined> {
     const { store, membership } = this.#context;
     const found = await store.get(id);
@@ -209,6 +221,7 @@ export class Rollouts {
       resumedBy: by,
       failures: 0,
       hasFirstNodeFailed: undefined,
+      isAbandoned: undefined,
       stop: undefined,
       endedAt: undefined,
     };
@@ -265,17 +278,22 @@ export class Rollouts {
 
   /** Waits for this process's previous driver of the rollout, because the fence does not distinguish the two. */
   #drive(id: string, isRequested: boolean): void {
-    const { store, clock, log, signal } = this.#context;
+    const { log, signal } = this.#context;
     const run = async (previous: Promise<void> | undefined) => {
       await previous;
       await new Driver(this.#context, id, isRequested).run();
       if (this.#drivers.get(id) === running) this.#drivers.delete(id);
-      if (!signal.aborted) await store.prune(clock.now(), (it) => this.#isWaiting(it)).catch(logFailure);
+      if (!signal.aborted) await this.#prune().catch(logFailure);
     };
     const logFailure = (error: unknown) =>
       log.warn({ event: 'rollouts_not_pruned', error: messageOf(error) }, 'cannot delete old rollouts');
     const running = run(this.#drivers.get(id));
     this.#drivers.set(id, running);
+  }
+
+  #prune(): Promise<void> {
+    const { store, clock, unresolved } = this.#context;
+    return store.prune(clock.now(), (it) => this.#isWaiting(it), unresolved);
   }
 
   #isWaiting(rollout: Rollout): boolean {

@@ -178,7 +178,7 @@ export interface Rollout {
   allowRemoval?:
     | boolean
     | undefined;
-  /** Set only by ListRollouts: true if the rollout stopped in the last seven days, and its work is still left to do. */
+  /** Set only by ListRollouts: true if the rollout has stopped, is not abandoned, and its work is still left to do. */
   needsFollowUp?:
     | boolean
     | undefined;
@@ -391,12 +391,18 @@ export interface ListUntouchedNodesResponse {
 export interface StopRolloutRequest {
   /** The rollout's ID. */
   id: string;
+  /** Also ends needs_follow_up, until the rollout is resumed. */
+  abandon?: boolean | undefined;
 }
 
 /** The response of StopRollout. */
 export interface StopRolloutResponse {
   /** The rollout after the call. */
-  rollout: Rollout | undefined;
+  rollout:
+    | Rollout
+    | undefined;
+  /** True if the rollout is abandoned. */
+  abandoned?: boolean | undefined;
 }
 
 /** The request for ResumeRollout. */
@@ -1925,13 +1931,16 @@ export const ListUntouchedNodesResponse: MessageFns<ListUntouchedNodesResponse> 
 };
 
 function createBaseStopRolloutRequest(): StopRolloutRequest {
-  return { id: "" };
+  return { id: "", abandon: undefined };
 }
 
 export const StopRolloutRequest: MessageFns<StopRolloutRequest> = {
   encode(message: StopRolloutRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.id !== undefined && message.id !== "") {
       writer.uint32(10).string(message.id);
+    }
+    if (message.abandon !== undefined) {
+      writer.uint32(16).bool(message.abandon);
     }
     return writer;
   },
@@ -1957,6 +1966,14 @@ export const StopRolloutRequest: MessageFns<StopRolloutRequest> = {
             message.id = reader.string();
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.abandon = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1975,18 +1992,22 @@ export const StopRolloutRequest: MessageFns<StopRolloutRequest> = {
   fromPartial(object: DeepPartial<StopRolloutRequest>): StopRolloutRequest {
     const message = createBaseStopRolloutRequest();
     message.id = object.id ?? "";
+    message.abandon = object.abandon ?? undefined;
     return message;
   },
 };
 
 function createBaseStopRolloutResponse(): StopRolloutResponse {
-  return { rollout: undefined };
+  return { rollout: undefined, abandoned: undefined };
 }
 
 export const StopRolloutResponse: MessageFns<StopRolloutResponse> = {
   encode(message: StopRolloutResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.rollout !== undefined) {
       Rollout.encode(message.rollout, writer.uint32(10).fork()).join();
+    }
+    if (message.abandoned !== undefined) {
+      writer.uint32(16).bool(message.abandoned);
     }
     return writer;
   },
@@ -2012,6 +2033,14 @@ export const StopRolloutResponse: MessageFns<StopRolloutResponse> = {
             message.rollout = Rollout.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.abandoned = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2032,6 +2061,7 @@ export const StopRolloutResponse: MessageFns<StopRolloutResponse> = {
     message.rollout = (object.rollout !== undefined && object.rollout !== null)
       ? Rollout.fromPartial(object.rollout)
       : undefined;
+    message.abandoned = object.abandoned ?? undefined;
     return message;
   },
 };

@@ -160,7 +160,7 @@ export interface Rollout {
   allowRemoval?:
     | boolean
     | undefined;
-  /** Set only by ListRollouts: true if the rollout stopped in the last seven days, and its work is still left to do. */
+  /** Set only by ListRollouts: true if the rollout has stopped, is not abandoned, and its work is still left to do. */
   needsFollowUp?:
     | boolean
     | undefined;
@@ -373,12 +373,18 @@ export interface ListUntouchedNodesResponse {
 export interface StopRolloutRequest {
   /** The rollout's ID. */
   id: string;
+  /** Also ends needs_follow_up, until the rollout is resumed. */
+  abandon?: boolean | undefined;
 }
 
 /** The response of StopRollout. */
 export interface StopRolloutResponse {
   /** The rollout after the call. */
-  rollout?: Rollout | undefined;
+  rollout?:
+    | Rollout
+    | undefined;
+  /** True if the rollout is abandoned. */
+  abandoned?: boolean | undefined;
 }
 
 /** The request for ResumeRollout. */
