@@ -23,8 +23,8 @@ export const faultTexts: Readonly<Record<CredentialFault, string>> = {
   EXPIRED: 'has expired',
 };
 
-/** A clone causes a conflict at each check-in. This covers three at the default interval. */
-const cloneSilenceMs = 16 * 60_000;
+/** A clone causes a conflict at each check-in, so several that are missed show that it has stopped. */
+const cloneSilence = { checkIns: 3, minMs: 16 * 60_000 } as const;
 
 /** Returns why the credential is unusable at `now`, or undefined if it is not known to be. */
 export function faultOf(credential: Credential, now: number): CredentialFault | undefined {
@@ -74,9 +74,10 @@ export function conditionOf(record: NodeRecord, now: number): Assessment | undef
 
 /** Returns the last conflict if a second machine is probably still running under a confirmed node's name. */
 export function runningClone(
-  { state, conflict, confirmed }: NodeRecord,
+  { state, conflict, confirmed, checkIn }: NodeRecord,
   now: number,
 ): NodeRecord['conflict'] {
   if (state !== 'CONFIRMED' || conflict === undefined || conflict.at < (confirmed?.at ?? 0)) return undefined;
-  return isWithin(cloneSilenceMs, conflict.at, now) ? conflict : undefined;
+  const silenceMs = Math.max(cloneSilence.minMs, cloneSilence.checkIns * (checkIn?.intervalMs ?? 0));
+  return isWithin(silenceMs, conflict.at, now) ? conflict : undefined;
 }

@@ -93,7 +93,8 @@ const table = {
     severity: 'WARNING',
     health: 'FAILING',
     title: 'with a running clone',
-    meaning: "A second machine uses the node's name and key. Ends 16 minutes after their last conflict",
+    meaning:
+      "A second machine uses the node's name and key. Ends after three check-in intervals, and at least 16 minutes, without a conflict",
     advice:
       'Find out which machine is the copy, because either can hold the name, and an update reaches only one. Switch the copy off, or run "slipway agent reset --forget" on it and give it its own name. If you do not recognise it, the node key may be stolen: "slipway identity retire NAME" refuses both machines',
     detect: machines.cloneRunning,
