@@ -29,7 +29,7 @@ export interface ListedOperator extends OperatorCertificate {
   readonly state: OperatorState;
 }
 
-/** How long an expired certificate stays listed, and how long it can be a problem. */
+/** How long an expired certificate stays listed, unless its holder relies on it. */
 export const listedAfterExpiryMs = 7 * 86_400_000;
 
 /** Returns the stored key. It covers only signed content, because a holder can alter a certificate's own hash. */
@@ -40,4 +40,27 @@ export function idOf({ keyHash, name, validFrom, expiresAt }: OperatorCertificat
 /** Chooses between two descriptions of one certificate. A tie goes to the first. */
 export function laterUsed(one: OperatorCertificate, other: OperatorCertificate): OperatorCertificate {
   return (other.lastUsedAt ?? 0) > (one.lastUsedAt ?? 0) ? other : one;
+}
+
+/**
+ * Returns the certificates whose expiry is a problem: the one that each holder used last, if that use was in the second
+ * half of its lifetime. The result does not depend on the current time, so only a revocation or the use of another
+ * certificate removes one. A renewal alone does not, because a new access file may never reach its holder.
+ */
+export function reliedOn<Certificate extends OperatorCertificate>(
+  unrevoked: readonly Certificate[],
+): Certificate[] {
+  const lastUsedLast = unrevoked.toSorted(
+    (one, other) => (one.lastUsedAt ?? 0) - (other.lastUsedAt ?? 0) || one.expiresAt - other.expiresAt,
+  );
+  const byHolder = new Map(lastUsedLast.map((each) => [holderOf(each), each]));
+  return [...byHolder.values()].filter(
+    ({ validFrom, expiresAt, lastUsedAt }) =>
+      lastUsedAt !== undefined && lastUsedAt >= (validFrom + expiresAt) / 2,
+  );
+}
+
+/** Names a certificate's holder in a message. */
+export function holderOf({ name, keyHash }: OperatorCertificate): string {
+  return name || `the key ${keyHash}`;
 }

@@ -9,7 +9,7 @@ export const problemKinds = {
   ],
   OPERATOR_EXPIRY: [
     'WARNING',
-    "Run `slipway operator add NAME` on the site's host, give the holder the new files, and restart any program that streams events with the old ones. If the access is no longer needed, run `slipway operator revoke NAME`.",
+    "Run `slipway operator add NAME` on the site's host, give the holder the new files, and restart any program that streams events with the old ones. The problem ends with the holder's next call. If the access is no longer needed, run `slipway operator revoke NAME`.",
   ],
   NODE_CREDENTIALS: [
     'WARNING',

@@ -74,6 +74,8 @@ const maxSecretProblems = 10;
 const maxOperatorProblems = 10;
 /** The certificates that `slipway init` creates. */
 const siteOwnNames = ['operator', 'viewer'];
+const renewOwnAdvice =
+  'Run `slipway certs renew`, and replace any copies of certs/NAME.pem. The problem ends with the next call that uses the renewed file.';
 
 /** A new site's first steps are not faults. The problem of a store that proves to be lost escalates, and is announced again. */
 const firstStep = { severity: 'WARNING' } as const;
@@ -198,7 +200,7 @@ function operatorProblems({ operators = [], expiries }: ProblemSources, now: num
   const others = all.length - maxOperatorProblems;
   return [
     ...all.slice(0, maxOperatorProblems).flatMap(({ subject, message, severity, word }) => {
-      const [, advice] = problemKinds[siteOwnNames.includes(word) ? 'CREDENTIAL_EXPIRY' : 'OPERATOR_EXPIRY'];
+      const advice = siteOwnNames.includes(word) ? renewOwnAdvice : problemKinds.OPERATOR_EXPIRY[1];
       return problem('OPERATOR_EXPIRY', subject, message, {
         severity,
         advice: advice.replaceAll('NAME', word),
@@ -208,7 +210,7 @@ function operatorProblems({ operators = [], expiries }: ProblemSources, now: num
       'OPERATOR_EXPIRY',
       'other certificates',
       others > 0 &&
-        `"slipway operator list" shows ${count(others, 'more certificate')} in use and near expiry`,
+        `"slipway operator list" shows ${count(others, 'more certificate')} in use and near or past expiry`,
     ),
   ];
 }

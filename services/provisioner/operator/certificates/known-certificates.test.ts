@@ -18,8 +18,9 @@ function setUp(limit = 100) {
     validFrom,
     expiresAt: validFrom + days * dayMs,
   });
-  const member = () => new KnownCertificates({ store, clock, limit });
-  return { store, clock, certificate, a: member(), b: member() };
+  const revoked = new Set<string>();
+  const member = () => new KnownCertificates({ store, clock, limit, revoked });
+  return { store, revoked, clock, certificate, a: member(), b: member() };
 }
 
 const namesIn = ({ all }: KnownCertificates) => all.map(({ name }) => name).sort();
@@ -69,6 +70,23 @@ it('deletes a certificate a week after its expiry', async () => {
   await a.sync();
   expect([namesIn(a), await store.count(space)]).toEqual([['long'], 1]);
 });
+
+it.each(['revoked', 'replaced'])(
+  'keeps an expired certificate that was in use until it is %s',
+  async (end) => {
+    const { store, revoked, clock, certificate, a, b } = setUp();
+    const used = { ...certificate('ci', 2), lastUsedAt: clock.now() + dayMs };
+    a.add(used);
+    await clock.advance(900 * dayMs);
+    for (const member of [a, b]) await member.sync();
+    expect([b.all, b.size.used]).toEqual([[used], 1]);
+    if (end === 'revoked') revoked.add(used.keyHash);
+    else a.add({ ...certificate('ci', 1_000), lastUsedAt: clock.now() });
+    for (const member of [a, b]) await member.sync();
+    expect(b.all).not.toContainEqual(used);
+    expect(await store.count(space)).toBe(end === 'revoked' ? 0 : 1);
+  },
+);
 
 it('keeps the certificates that expire last, in memory and in the store, and members agree on them', async () => {
   const { store, certificate, a, b } = setUp(3);

@@ -2,18 +2,21 @@
 // a background sync merges that with the keyed store in both directions.
 
 import type { Clock } from '../../../../shared/async/clock.js';
+import type { RevokedKeys } from '../../../../shared/tls/revoked-keys.js';
 import {
   idOf,
   laterUsed,
   listedAfterExpiryMs,
   type OperatorCertificate,
   operatorCertificateSchema,
+  reliedOn,
 } from '../../model/operator-certificate.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { Space, type Versioned } from '../../state/store/space.js';
 
 export interface KnownCertificatesOptions {
   readonly store: KeyedStore;
+  readonly revoked: Pick<RevokedKeys, 'has'>;
   readonly clock: Clock;
   /** Default: {@link maxOperatorCertificates}. */
   readonly limit?: number;
@@ -47,10 +50,12 @@ export class KnownCertificates {
     return [...this.#all.values()];
   }
 
-  /** The number of unexpired certificates. At the limit, others may have been dropped. */
+  /** The number of certificates that are unexpired or relied on. At the limit, others may have been dropped. */
   get size(): { readonly used: number; readonly limit: number } {
     const now = this.#options.clock.now();
-    return { used: this.all.filter(({ expiresAt }) => expiresAt >= now).length, limit: this.#limit };
+    const relied = this.#reliedOn();
+    const needed = this.all.filter((each) => each.expiresAt >= now || relied.has(each));
+    return { used: needed.length, limit: this.#limit };
   }
 
   /** Adds a certificate or its later use, without I/O. */
@@ -118,14 +123,23 @@ export class KnownCertificates {
     return isLater && this.#options.clock.now() - lastUsedAt >= useWriteIntervalMs;
   }
 
-  /** Evicts long-expired and excess certificates in a fixed order, so that no member restores an entry that another deleted. */
+  /** Evicts obsolete and excess certificates in a fixed order, so that no member restores an entry that another deleted. */
   #prune(): void {
     const keepFrom = this.#options.clock.now() - listedAfterExpiryMs;
     const latestFirst = [...this.#all].sort(
       ([oneId, one], [otherId, other]) => other.expiresAt - one.expiresAt || (oneId < otherId ? -1 : 1),
     );
-    for (const [index, [id, { expiresAt }]] of latestFirst.entries())
-      if (index >= this.#limit || expiresAt < keepFrom) this.#all.delete(id);
+    const relied = this.#reliedOn();
+    let kept = 0;
+    for (const [id, certificate] of latestFirst) {
+      const isNeeded = certificate.expiresAt >= keepFrom || relied.has(certificate);
+      if (isNeeded && kept < this.#limit) kept += 1;
+      else this.#all.delete(id);
+    }
+  }
+
+  #reliedOn(): ReadonlySet<OperatorCertificate> {
+    return new Set(reliedOn(this.all.filter(({ keyHash }) => !this.#options.revoked.has(keyHash))));
   }
 }
 

@@ -54,7 +54,7 @@ function createOperatorDirectory({
   if (tls === undefined || config.tls.ca === undefined) return undefined;
   return new OperatorDirectory({
     ...runtime,
-    known: new KnownCertificates({ ...runtime, store: keyedStore }),
+    known: new KnownCertificates({ ...runtime, store: keyedStore, revoked: tls.revoked }),
     files: new IssuedFiles(config.tls.ca),
     caPem: () => tls.files.current.caPem,
     rolesOf: compileRoles(config.tls.roles),

@@ -888,7 +888,8 @@ export const OperatorServiceService = {
   },
   /**
    * Lists up to 5,000 certificates that the site has issued, or that have called a member, until seven days after their
-   * expiry. Requires the viewer or operator role. The list is empty if tls.mode is insecure.
+   * expiry. One that was in use stays until it is replaced or revoked. Requires the viewer or operator role. The list is
+   * empty if tls.mode is insecure.
    */
   listOperators: {
     path: "/slipway.provisioner.v1.OperatorService/ListOperators" as const,
@@ -929,7 +930,8 @@ export interface OperatorServiceServer extends UntypedServiceImplementation {
   listRevokedOperators: handleUnaryCall<ListRevokedOperatorsRequest, ListRevokedOperatorsResponse>;
   /**
    * Lists up to 5,000 certificates that the site has issued, or that have called a member, until seven days after their
-   * expiry. Requires the viewer or operator role. The list is empty if tls.mode is insecure.
+   * expiry. One that was in use stays until it is replaced or revoked. Requires the viewer or operator role. The list is
+   * empty if tls.mode is insecure.
    */
   listOperators: handleUnaryCall<ListOperatorsRequest, ListOperatorsResponse>;
   /**
@@ -979,7 +981,8 @@ export interface OperatorServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * Lists up to 5,000 certificates that the site has issued, or that have called a member, until seven days after their
-   * expiry. Requires the viewer or operator role. The list is empty if tls.mode is insecure.
+   * expiry. One that was in use stays until it is replaced or revoked. Requires the viewer or operator role. The list is
+   * empty if tls.mode is insecure.
    */
   listOperators(
     request: ListOperatorsRequest,
