@@ -285,6 +285,8 @@ export interface Client {
   undo(change: string, options?: UndoOptions): Promise<changes.Change>;
   /** Stops tracking a host, so that its next sighting admits it again. */
   release(identity: string): Promise<provisioner.ReleaseHostResponse>;
+  /** Removes a cluster member that is down and gone for good. */
+  forgetMember(name: string): Promise<provisioner.ForgetMemberResponse>;
   /** Binds a name to a node key. The fingerprint is needed unless the name is unbound and one machine claims it. */
   approve(identity: string, fingerprint?: string): Promise<identity.ApproveIdentityResponse>;
   /** Refuses every machine under the name, until it is forgotten. */

@@ -395,6 +395,7 @@ export function connect(options: ConnectOptions = {}): Client {
       checkOptions('undo', given);
       return await changes.apply({ undo }, given);
     },
+    forgetMember: (name) => call(provisioner.forgetMember, { name }),
     release: (identity) => call(provisioner.releaseHost, { identity }, slow),
     testHelper(given) {
       const input =

@@ -281,6 +281,7 @@ export async function createApp(
           nodeKeys: provisioner.nodeKeys,
           site: provisioner.site,
           lineage,
+          membership: cluster.membership,
           profiles,
           loadHistory: createHistoryLoader(eventLog, clock, log),
           authenticator: trust.tls?.authenticator,

@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { UnsecuredJWT } from 'jose';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../cli/demo/launch/ports.js';
+import { Database } from '../../services/provisioner/state/store/postgres/database.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { KeySite } from '../support/e2e/node-keys/site.js';
 import { sharedPostgres } from '../support/postgres/fixture.js';
 import { startMember } from '../support/postgres/members.js';
@@ -36,6 +38,26 @@ test('an expired token is listed for both members, and posted once', async () =>
   expect(
     siteProblems.problems.filter(({ subject }: { subject: string }) => subject.startsWith(directory)),
   ).toMatchObject([{ kind: 'CREDENTIAL_EXPIRY', subject: token, members: ['a', 'b'] }]);
+});
+
+test('a member that is down is a problem until it is forgotten', { tags: 'extended' }, async () => {
+  const { url } = await postgres().createDatabase();
+  const a = await startMember(url, 'a');
+  const database = await Database.create(new Secret(url), 'lab');
+  onTestFinished(() => database.close());
+  await database.query(
+    `insert into ${database.schema}.members
+     select 'gone', 'instance', address, version, peer_token, 'DOWN', 1, past, past, past
+     from ${database.schema}.members, (select now() - interval '1 year' as past) as times`,
+  );
+  const kinds = async () => {
+    const { siteProblems } = JSON.parse((await a.run('status', '--json')).out);
+    return siteProblems.problems.map(({ kind }: { kind: string }) => kind);
+  };
+  await expect.poll(kinds, patiently).toContain('MEMBER_DOWN');
+  expect((await a.run('cluster', 'forget', 'a')).code).toBe(3);
+  expect((await a.run('cluster', 'forget', 'gone')).code).toBe(0);
+  await expect.poll(kinds, patiently).not.toContain('MEMBER_DOWN');
 });
 
 test('a database outage is posted while it lasts, and its end afterwards', { tags: 'extended' }, async () => {

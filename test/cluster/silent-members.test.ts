@@ -54,11 +54,11 @@ it('writes a gap when a process replaces a crashed one that nobody had marked as
   await expectGaps(await start('a'), ['WRITE_FAILED 1-1']);
 });
 
-it('writes a gap for a member that crashed too long ago to be listed', async () => {
+it('writes a gap for a member that crashed long ago', async () => {
   const { start, expire } = await setUp();
   const [, b] = [await start('a'), await start('b')];
   await expire('a', '2 hours');
-  expect((await b.beat()).members).toHaveLength(1);
+  expect((await b.beat()).members.map(({ state }) => state)).toEqual(['DOWN', 'ACTIVE']);
   await expectGaps(b, ['WRITE_FAILED 1-1']);
 });
 

@@ -48,6 +48,7 @@ const guides: Readonly<Record<string, string>> = {
   agent: "[Services](#services) and [the agent's commands](agent.md#commands)",
   'mock-node': '[Mock nodes](mock-node.md)',
   events: '[Event types](client.md#event-types)',
+  'cluster forget': '[Run a cluster](../guides/run-a-cluster.md)',
   'cluster members': '[Run a cluster](../guides/run-a-cluster.md)',
   'webhooks list': '[Webhooks](../guides/integrate.md#webhooks)',
   'helper test': '[Use a helper](../guides/write-a-helper.md#test-it)',

@@ -144,6 +144,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${provisioner}/ProvisionHost`]: operators,
   [`${provisioner}/ReprovisionHost`]: operators,
   [`${provisioner}/ReleaseHost`]: operators,
+  [`${provisioner}/ForgetMember`]: operators,
   [`${provisioner}/TestHelper`]: operators,
   [`${rollouts}/UploadRollout`]: operators,
   [`${rollouts}/StartRollout`]: operators,

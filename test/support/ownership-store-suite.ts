@@ -4,11 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import type { ClusterView, MemberInfo } from '../../services/provisioner/model/member.js';
 import { allPartitions } from '../../services/provisioner/model/partition.js';
-import {
-  downRetentionMs,
-  type Heartbeat,
-  type OwnershipStore,
-} from '../../services/provisioner/state/store/ownership-store.js';
+import type { Heartbeat, OwnershipStore } from '../../services/provisioner/state/store/ownership-store.js';
 
 export interface OwnershipFixture {
   /** Returns a connection to the same empty store. */
@@ -121,9 +117,14 @@ export function describeOwnershipStore(title: string, create: () => Promise<Owne
       expect(owners(await b.beat({ claim: [1] }))).toEqual({ 1: 'b', 2: 'b' });
     });
 
-    it('removes a member that has been down for an hour', async () => {
-      const { b, outlive } = await setUp();
-      await outlive(b, downRetentionMs / leaseMs + 1.5);
+    it('lists a member that is down until it is forgotten, and forgets no other', async () => {
+      const { b, outlive, advance, connect } = await setUp();
+      const store = await connect();
+      expect(await store.forget('a')).toBe(false);
+      await advance(3_650 * 86_400_000);
+      await outlive(b, 2);
+      expect(states(await b.beat())).toEqual(['a DOWN', 'b ACTIVE']);
+      expect(await store.forget('a')).toBe(true);
       expect(states(await b.beat())).toEqual(['b ACTIVE']);
     });
 

@@ -32,5 +32,12 @@ export function defineCluster(command: Command, terminal: Terminal): void {
       }
     },
   );
+  const forget = command
+    .command('forget <NAME>')
+    .description('Remove a member that is down and gone for good');
+  addConnectionOptions(forget, 'provisioner').action(async (name: string, options: ConnectionOptions) => {
+    await withProvisioner(options, terminal, ({ client, call }) => call(client.forgetMember, { name }));
+    terminal.out(`Forgot member ${name}.\n`);
+  });
   defineImport(command, terminal);
 }

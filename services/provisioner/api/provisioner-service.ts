@@ -25,6 +25,7 @@ import { toDuration } from '../../../shared/grpc/time.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { RefusalReader } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { Membership } from '../cluster/membership.js';
 import type { ProfileSource } from '../content/profiles/profile-source.js';
 import { type OperatorPause, PauseNotKeptError, PauseNotSharedError } from '../cycle/queue/pause.js';
 import type { NodeKeys } from '../identity/bindings/node-keys.js';
@@ -37,6 +38,7 @@ import { parseRequest } from './arguments.js';
 import { callerOf, describeCaller, noRevisionError } from './control-status.js';
 import { toPauseStatus } from './convert-pause.js';
 import { toStatus } from './convert-status.js';
+import { forgetMember } from './forget-member.js';
 import { getHost } from './get-host.js';
 import { toWireBinding } from './identity-service.js';
 import { listHosts } from './list-hosts.js';
@@ -67,6 +69,7 @@ export interface ProvisionerServiceOptions {
   readonly nodeKeys?: Pick<NodeKeys, 'bindings' | 'status' | 'joinRules'>;
   readonly profiles?: Pick<ProfileSource, 'current'> | undefined;
   readonly lineage?: { readonly current: Lineage };
+  readonly membership?: Pick<Membership, 'forget'>;
   readonly log: Logger;
   readonly clock?: Clock;
 }
@@ -117,6 +120,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
     }),
     releaseHost: unary(log, (request: ReleaseHostRequest, context) => releaseHost(control, request, context)),
     testHelper: unary(log, (request: TestHelperRequest, context) => testHelper(control, request, context)),
+    forgetMember: unary(log, (request: unknown, context) => forgetMember(options, request, context)),
   };
   return served(ProvisionerServiceService, implementation);
 }

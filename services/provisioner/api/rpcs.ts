@@ -109,6 +109,7 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     resume: { access: operators, route: { to: 'ALL', merge: 'PAUSE' } },
     provisionHost: { access: operators, limits: dialling, route: change },
     reprovisionHost: { access: operators, limits: dialling, route: change },
+    forgetMember: { access: operators, route: any },
     releaseHost: { access: operators, route: change },
     testHelper: {
       access: operators,

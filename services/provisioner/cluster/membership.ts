@@ -177,6 +177,11 @@ export class Membership implements Ownership {
     this.#hasLeft = true;
   }
 
+  /** Removes a member that is down. Returns false if there is none with this name. @throws StoreError */
+  forget(name: string): Promise<boolean> {
+    return this.#options.store.forget(name);
+  }
+
   /** Stops the heartbeats. */
   async close(): Promise<void> {
     this.#isClosed = true;

@@ -31,6 +31,7 @@ export class MembershipHarness {
   create(name: string, link: Link = {}): Membership {
     const { clock } = this;
     const store: OwnershipStore = {
+      forget: (member) => this.#store.forget(member),
       isShared: true,
       heartbeat: async (heartbeat) => {
         const { lose, delayMs } = link;

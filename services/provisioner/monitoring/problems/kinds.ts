@@ -55,7 +55,10 @@ export const problemKinds = {
     'Run `slipway backup` while the provisioner is running, and schedule it. If you back up the store with other tools, set `backup_within: 0s`.',
   ],
   LEASE_LAPSED: ['CRITICAL', "Check the member's load and its connection to the database."],
-  MEMBER_DOWN: ['WARNING', 'Start the member or check its log. `slipway cluster` has the details.'],
+  MEMBER_DOWN: [
+    'WARNING',
+    'Start the member or check its log. `slipway cluster` has the details. If it is gone for good, run `slipway cluster forget NAME`.',
+  ],
   MEMBERS_DIFFER: ['WARNING', 'Give all members the same settings and files.'],
   JOIN_RULES_DIFFER: [
     'CRITICAL',

@@ -2,9 +2,6 @@
 
 import type { ClusterView, Member, MemberInfo, MemberState } from '../../model/member.js';
 
-/** How long a DOWN member stays in the list. */
-export const downRetentionMs = 3_600_000;
-
 /** A longer gap between a member's heartbeats, as a fraction of its lease, suggests that the store was unavailable. */
 export const interruptionFraction = 2 / 3;
 
@@ -45,5 +42,7 @@ export interface OwnershipStore {
    * @throws StoreError
    */
   leave(member: MemberInfo): Promise<void>;
+  /** Removes a member that is DOWN. Returns false if there is none with this name. @throws StoreError */
+  forget(name: string): Promise<boolean>;
   close(): Promise<void>;
 }

@@ -2,12 +2,7 @@
 
 import type { Clock } from '../../../../../shared/async/clock.js';
 import type { ClusterView, Member, MemberInfo } from '../../../model/member.js';
-import {
-  downRetentionMs,
-  type Heartbeat,
-  interruptionFraction,
-  type OwnershipStore,
-} from '../ownership-store.js';
+import { type Heartbeat, interruptionFraction, type OwnershipStore } from '../ownership-store.js';
 
 /** Times are monotonic milliseconds. */
 interface Entry {
@@ -39,6 +34,10 @@ export class LocalOwnershipStore implements OwnershipStore {
     this.#free(name);
   }
 
+  async forget(name: string): Promise<boolean> {
+    return this.#entries.get(name)?.member.state === 'DOWN' && this.#entries.delete(name);
+  }
+
   async close(): Promise<void> {}
 
   #apply({ member, state, sequence, leaseMs, claim, release }: Heartbeat): void {
@@ -66,7 +65,6 @@ export class LocalOwnershipStore implements OwnershipStore {
       if (entry.expiresAt > now) continue;
       entry.member = { ...entry.member, state: 'DOWN' };
       this.#free(name);
-      if (now - entry.expiresAt > downRetentionMs) this.#entries.delete(name);
     }
   }
 

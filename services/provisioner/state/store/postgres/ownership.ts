@@ -2,7 +2,6 @@
 
 import type { ClusterView, Member, MemberInfo } from '../../../model/member.js';
 import {
-  downRetentionMs,
   type Heartbeat,
   interruptionFraction,
   type OwnershipStore,
@@ -17,6 +16,8 @@ interface StoredView {
 
 /** A slow heartbeat must be able to succeed, so that its member can lengthen the lease. */
 const minTimeoutMs = 5_000;
+/** The heartbeat function takes a retention for DOWN members, but they must stay until they return or are forgotten. */
+const downRetention = '1000 years';
 
 /** Receives, after each heartbeat, the members that are down and the processes whose rows the heartbeat removed. */
 type SilenceListener = (members: readonly SilentMember[]) => void;
@@ -43,13 +44,25 @@ export class PostgresOwnershipStore implements OwnershipStore {
 
   async heartbeat({ member, state, sequence, leaseMs, claim, release }: Heartbeat): Promise<ClusterView> {
     const { name, instance, address, version, peerToken } = member;
-    const intervals = [leaseMs, leaseMs * interruptionFraction, downRetentionMs].map((ms) => `${ms} ms`);
+    const intervals = [leaseMs, leaseMs * interruptionFraction].map((ms) => `${ms} ms`);
     // The subquery reads the statement's snapshot, so it returns rows as they were before the heartbeat.
     const rows = await this.#db.query<{ view: StoredView; removable: SilentMember[] | null }>(
       `select ${this.#db.schema}.heartbeat($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12) as view,
          (select json_agg(json_build_object('name', name, 'instance', instance, 'sequence', sequence))
-          from ${this.#db.schema}.members where name = $1 or expires_at < now() - $10 + $8) as removable`,
-      [name, instance, address, version, peerToken, state, sequence, ...intervals, claim, release],
+          from ${this.#db.schema}.members where name = $1) as removable`,
+      [
+        name,
+        instance,
+        address,
+        version,
+        peerToken,
+        state,
+        sequence,
+        ...intervals,
+        downRetention,
+        claim,
+        release,
+      ],
     );
     const { members = [], owners = [] } = rows[0]?.view ?? {};
     const removed = rows[0]?.removable?.filter(
@@ -62,6 +75,11 @@ export class PostgresOwnershipStore implements OwnershipStore {
 
   async leave({ name, instance }: MemberInfo): Promise<void> {
     await this.#db.query(`select ${this.#db.schema}.leave($1, $2)`, [name, instance]);
+  }
+
+  async forget(name: string): Promise<boolean> {
+    const text = `delete from ${this.#db.schema}.members where name = $1 and state = 'DOWN' returning true`;
+    return (await this.#db.query(text, [name])).length > 0;
   }
 
   close(): Promise<void> {

@@ -36,7 +36,7 @@ export const MemberState = {
   STANDBY: 2,
   /** LEAVING - The member is shutting down and handing over its partitions. */
   LEAVING: 3,
-  /** DOWN - The member's lease expired. It stays in the list for an hour, or until it returns. */
+  /** DOWN - The member's lease expired. It stays in the list until it returns or is forgotten. */
   DOWN: 4,
   UNRECOGNIZED: -1,
 } as const;

@@ -111,6 +111,16 @@ export namespace Confirmation {
   export type UNRECOGNIZED = typeof Confirmation.UNRECOGNIZED;
 }
 
+/** The request for ForgetMember. */
+export interface ForgetMemberRequest {
+  /** The member's cluster.name. */
+  name: string;
+}
+
+/** The response of ForgetMember. */
+export interface ForgetMemberResponse {
+}
+
 /** The request for GetStatus. */
 export interface GetStatusRequest {
 }
@@ -870,6 +880,104 @@ export interface HelperFile {
   /** Group name or decimal ID. Empty if the helper set no group. */
   group: string;
 }
+
+function createBaseForgetMemberRequest(): ForgetMemberRequest {
+  return { name: "" };
+}
+
+export const ForgetMemberRequest: MessageFns<ForgetMemberRequest> = {
+  encode(message: ForgetMemberRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== undefined && message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetMemberRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetMemberRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ForgetMemberRequest>): ForgetMemberRequest {
+    return ForgetMemberRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ForgetMemberRequest>): ForgetMemberRequest {
+    const message = createBaseForgetMemberRequest();
+    message.name = object.name ?? "";
+    return message;
+  },
+};
+
+function createBaseForgetMemberResponse(): ForgetMemberResponse {
+  return {};
+}
+
+export const ForgetMemberResponse: MessageFns<ForgetMemberResponse> = {
+  encode(_: ForgetMemberResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ForgetMemberResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseForgetMemberResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ForgetMemberResponse>): ForgetMemberResponse {
+    return ForgetMemberResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<ForgetMemberResponse>): ForgetMemberResponse {
+    const message = createBaseForgetMemberResponse();
+    return message;
+  },
+};
 
 function createBaseGetStatusRequest(): GetStatusRequest {
   return {};
@@ -5681,6 +5789,20 @@ export const ProvisionerServiceService = {
     responseSerialize: (value: TestHelperResponse): Buffer => Buffer.from(TestHelperResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): TestHelperResponse => TestHelperResponse.decode(value),
   },
+  /**
+   * Removes a cluster member that is down from the list, which ends its problem. The member can still return.
+   * Fails with NOT_FOUND if no member with this name is down.
+   */
+  forgetMember: {
+    path: "/slipway.provisioner.v1.ProvisionerService/ForgetMember" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ForgetMemberRequest): Buffer => Buffer.from(ForgetMemberRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ForgetMemberRequest => ForgetMemberRequest.decode(value),
+    responseSerialize: (value: ForgetMemberResponse): Buffer =>
+      Buffer.from(ForgetMemberResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ForgetMemberResponse => ForgetMemberResponse.decode(value),
+  },
 } as const;
 
 export interface ProvisionerServiceServer extends UntypedServiceImplementation {
@@ -5735,6 +5857,11 @@ export interface ProvisionerServiceServer extends UntypedServiceImplementation {
    * pending dry runs is reached.
    */
   testHelper: handleUnaryCall<TestHelperRequest, TestHelperResponse>;
+  /**
+   * Removes a cluster member that is down from the list, which ends its problem. The member can still return.
+   * Fails with NOT_FOUND if no member with this name is down.
+   */
+  forgetMember: handleUnaryCall<ForgetMemberRequest, ForgetMemberResponse>;
 }
 
 export interface ProvisionerServiceClient extends Client {
@@ -5914,6 +6041,25 @@ export interface ProvisionerServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: TestHelperResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Removes a cluster member that is down from the list, which ends its problem. The member can still return.
+   * Fails with NOT_FOUND if no member with this name is down.
+   */
+  forgetMember(
+    request: ForgetMemberRequest,
+    callback: (error: ServiceError | null, response: ForgetMemberResponse) => void,
+  ): ClientUnaryCall;
+  forgetMember(
+    request: ForgetMemberRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ForgetMemberResponse) => void,
+  ): ClientUnaryCall;
+  forgetMember(
+    request: ForgetMemberRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ForgetMemberResponse) => void,
   ): ClientUnaryCall;
 }
 

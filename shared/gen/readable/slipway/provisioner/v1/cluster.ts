@@ -18,7 +18,7 @@ export const MemberState = {
   STANDBY: "STANDBY",
   /** LEAVING - The member is shutting down and handing over its partitions. */
   LEAVING: "LEAVING",
-  /** DOWN - The member's lease expired. It stays in the list for an hour, or until it returns. */
+  /** DOWN - The member's lease expired. It stays in the list until it returns or is forgotten. */
   DOWN: "DOWN",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;

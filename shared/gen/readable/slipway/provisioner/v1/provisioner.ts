@@ -93,6 +93,16 @@ export namespace Confirmation {
   export type UNRECOGNIZED = typeof Confirmation.UNRECOGNIZED;
 }
 
+/** The request for ForgetMember. */
+export interface ForgetMemberRequest {
+  /** The member's cluster.name. */
+  name: string;
+}
+
+/** The response of ForgetMember. */
+export interface ForgetMemberResponse {
+}
+
 /** The request for GetStatus. */
 export interface GetStatusRequest {
 }
