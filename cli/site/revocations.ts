@@ -8,12 +8,11 @@ import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/
 import { printable } from '../../shared/telemetry/printable.js';
 import { keySha256 } from '../../shared/trust/ca-pin.js';
 import { isRevoked, readEntries, type TokenNames } from '../../shared/trust/revoked-tokens.js';
-import { CommandError } from '../command-error.js';
 import { withFirstConnection } from '../connection/first-connection.js';
 import { type ConnectionOptions, resolveTarget } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
 import { readSiteToken } from './certs/renew-token.js';
-import type { RevocationLookup, Revocations } from './certs/revocation-lookup.js';
+import { type RevocationLookup, type Revocations, UncheckedError } from './certs/revocation-lookup.js';
 import { contextOf } from './context.js';
 import { sitePaths } from './file-table.js';
 import { siteFile } from './layout.js';
@@ -141,7 +140,7 @@ export function siteRevocations(
 
 function uncheckedError(credential: string, { unchecked }: FoundRevocations, flag: string): Error {
   const unread = [...new Set(unchecked.map(({ source }) => places[source]))].join(' and ');
-  return new CommandError(
+  return new UncheckedError(
     `cannot check whether ${credential} is revoked, so it was not renewed. Repeat the command once ${unread} can be checked, or pass ${flag} if you are sure that it is not revoked.`,
   );
 }

@@ -20,7 +20,7 @@ import { parse } from 'yaml';
 import { freePorts } from '../../cli/demo/launch/ports.js';
 import { findReaders, grantAccess } from '../../cli/site/access/grant.js';
 import { createRotation } from '../../cli/site/ca/rotation-files.js';
-import { siteFiles } from '../../cli/site/file-table.js';
+import { siteFiles, sitePaths } from '../../cli/site/file-table.js';
 import { writeGitignores } from '../../cli/site/gitignore.js';
 import { placeOf } from '../../cli/site/layout.js';
 import { listFiles } from '../../cli/site/restore/move-files.js';
@@ -72,7 +72,9 @@ function staged(directory: string): string[] {
 test('the table lists every file that init writes, and accepts its content', async () => {
   const site = await composeSite();
   await createKubernetesFiles(site);
-  const written = siteFiles.filter(({ isFromRotation }) => !isFromRotation);
+  const written = siteFiles.filter(
+    ({ isFromRotation, path }) => !isFromRotation && path !== sitePaths.runMarker,
+  );
   const paths = written.map(({ path }) => placeOf(path, 'compose'));
   expect(listFiles(site).sort()).toEqual([...paths, 'provisioner/.gitignore'].sort());
   for (const { path, validate } of written)
@@ -95,10 +97,12 @@ describe('.gitignore', () => {
     await ok('operator', 'add', 'ops', '--output', join(site, 'ops.slipway.json'));
     await ok('backup', join(site, 'site.tar.gz'));
     write(site, { 'agent-state/node-key.json': '', 'node/password': '', 'site.seed.bak': '' });
-    expect((await init(site, '--force')).err).toMatch(/^warning: could not check the revocations .*\n$/);
+    expect((await init(site, '--force', '--assume-not-revoked')).err).toMatch(
+      /^warning: could not check the revocations .*\n$/,
+    );
     const expected = `.gitignore agent.yaml ca-statements.json certs/ca.pem certs/discovery.pem certs/operator.pem
-      certs/provisioner.pem certs/viewer.pem discovery.yaml helper.sh node-ca.pem nodes.csv profiles.yaml provisioner.yaml
-      revoked-tokens.txt site.public templates/motd`;
+      certs/provisioner.pem certs/viewer.pem discovery.yaml has-run.txt helper.sh node-ca.pem nodes.csv profiles.yaml
+      provisioner.yaml revoked-tokens.txt site.public templates/motd`;
     expect(staged(site).filter((name) => !name.startsWith('certs/operators/'))).toEqual(
       expected.split(/\s+/),
     );

@@ -91,6 +91,10 @@ test.each([
     for (const name of ['discovery', 'provisioner', 'viewer'])
       expect(out).toMatch(new RegExp(`^renewed .*${name}.pem$`, 'm'));
     expect(out).toMatch(/^failed .*operator.pem\n.*--assume-not-revoked/m);
+    expect(await slipway(['init', site, '--host', '127.0.0.1', '--force'], options)).toMatchObject({
+      code: 1,
+      err: expect.stringMatching(/^slipway: .*--assume-not-revoked/m),
+    });
     expect(await slipway(['certs', 'renew', site, '--assume-not-revoked'], options)).toMatchObject({
       code: 0,
       out: expect.stringMatching(/^renewed .*operator.pem$/m),

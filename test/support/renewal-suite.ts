@@ -23,6 +23,8 @@ interface RenewingCommand {
   /** Prepares the site, and returns the arguments. */
   readonly prepare: (site: Site) => Promise<string[]> | string[];
   readonly yearsLater?: number;
+  /** True if it has other work, and succeeds without renewing a valid credential that it cannot check. */
+  readonly keepsUnchecked?: true;
 }
 
 const adminFile = 'certs/operator.pem';
@@ -53,6 +55,7 @@ export const renewingCommands: readonly RenewingCommand[] = [
   {
     name: 'init --force',
     source: 'commands/init/command.ts',
+    keepsUnchecked: true,
     renews: [adminFile, tokenFile],
     prepare: ({ site }) => ['init', site, '--host', '127.0.0.1', '--force'],
   },
@@ -155,7 +158,7 @@ export function describeRenewals(createDatabase: () => Promise<string | undefine
       mkdirSync(join(site.site, 'pending-restore'));
       writeFileSync(join(site.site, 'pending-restore/request.json'), '{"id":"1"}');
       expect(await run()).toEqual({
-        isRefused: true,
+        isRefused: !command.keepsUnchecked,
         granted: [],
         text: expect.stringContaining(`pass ${flag}`),
       });

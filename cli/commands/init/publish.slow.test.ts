@@ -28,9 +28,10 @@ test.each(runtimes)(
     const site = testFolder();
     for (const more of [['--publish'], ['--force']]) {
       const { code, out, err } = await init(site, ...flags, ...more);
-      const warnings = more.includes('--force')
-        ? /^warning: could not check the revocations in the provisioner's store: .*\n$/
-        : /^$/;
+      const warnings =
+        more.includes('--force') && flags.length > 0
+          ? /^warning: could not check the revocations .*\n(?:warning: cannot check whether .*\n){2}$/
+          : /^$/;
       expect({ code, err }).toEqual({ code: 0, err: expect.stringMatching(warnings) });
       expect(out).toContain(`slipway apply ${siteFile(site, 'profiles.yaml')}`);
       const { publish, profiles, secrets_dir: secrets, node_discovery: discovery } = settingsOf(site);

@@ -227,15 +227,15 @@ it("issues an admin only on request, and renews the role of a name's latest cert
   expect([await add('--operator'), await add()]).toEqual([demoted, demoted]);
   expect((await run('operator', 'add', 'eve', '--admin', '--viewer')).code).toBe(2);
   await add('--admin');
-  await run('operator', 'revoke', 'eve');
-  expect((await list()).filter((line) => line.startsWith('eve admin'))).toEqual(
-    Array(3).fill('eve admin revoked'),
-  );
   const revocations = join(site, 'revoked-tokens.txt');
   const valid = readFileSync(revocations, 'utf8');
   writeFileSync(revocations, `${valid}sha256:typo\n`);
   expect((await add()).err).toContain('cannot check whether the admin eve is revoked');
   writeFileSync(revocations, valid);
+  await run('operator', 'revoke', 'eve');
+  expect((await list()).filter((line) => line.startsWith('eve admin'))).toEqual(
+    Array(3).fill('eve admin revoked'),
+  );
   expect(await add()).toEqual({ roles: 'operator', err: expect.stringContaining('eve was revoked') });
 
   const settings = join(site, 'provisioner.yaml');

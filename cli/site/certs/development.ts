@@ -25,7 +25,7 @@ import {
   readIfExists,
 } from './inspect.js';
 import { lifetimeDays, validity } from './lifetimes.js';
-import type { RevocationLookup } from './revocation-lookup.js';
+import { isUnchecked, type RevocationLookup } from './revocation-lookup.js';
 
 export interface DevelopmentOptions {
   readonly directory: string;
@@ -39,6 +39,8 @@ export interface DevelopmentOptions {
   readonly grantsAdmin?: boolean;
   /** Renews existing certificates. The CA is always kept. */
   readonly force: boolean;
+  /** Keeps a valid admin's certificate that may be revoked, with a warning, instead of failing. */
+  readonly keepsUnchecked?: boolean;
   /** Undefined if the directory is not part of an existing site. */
   readonly revocations?: RevocationLookup | undefined;
   readonly now: Date;
@@ -89,7 +91,12 @@ export async function makeDevelopmentCertificates(
       }),
     })),
   );
-  const missing = inspected.filter(({ existing }) => force || existing.kind === 'MISSING');
+  const kept = new Set<Member>();
+  for (const { member, existing } of inspected)
+    if (existing.kind === 'VALID' && (await isKept(member, options))) kept.add(member);
+  const missing = inspected.filter(
+    ({ member, existing }) => !kept.has(member) && (force || existing.kind === 'MISSING'),
+  );
   const problems = [
     // The CA key is only required if a certificate must be issued.
     ...(authority.problem !== undefined && missing.length > 0 ? [authority.problem] : []),
@@ -109,7 +116,7 @@ export async function makeDevelopmentCertificates(
   const isInSite = isSite(join(directory, '..'));
   const results: DevelopmentFile[] = [];
   for (const { member, names, existing } of inspected) {
-    if (existing.kind === 'VALID' && !force) {
+    if (existing.kind === 'VALID' && kept.has(member)) {
       results.push({ name: member.name, state: 'kept', certificatePem: existing.certificatePem });
     } else if (issuer !== undefined) {
       const hosts = [...names, ...options.hosts];
@@ -144,6 +151,16 @@ async function wantedMembers({ directory, clients, grantsAdmin }: DevelopmentOpt
   );
   const additional = [...(clients ?? [])].map(([name, role]): Member => ({ name, isService: false, role }));
   return [...standard, ...additional];
+}
+
+/** Returns true if a valid certificate stays as it is. */
+async function isKept(
+  { name, role }: Member,
+  { directory, force, keepsUnchecked, grantsAdmin, revocations }: DevelopmentOptions,
+): Promise<boolean> {
+  if (!force) return true;
+  if (!keepsUnchecked || role !== 'admin' || grantsAdmin) return false;
+  return await isUnchecked(isClientRevoked(directory, { name, keepsAdmin: true }, revocations), revocations);
 }
 
 /** Returns the clients whose current certificate is revoked. @throws CommandError if that is unknown for an admin */

@@ -12,7 +12,7 @@ import { sitePaths } from '../file-table.js';
 import { siteFile } from '../layout.js';
 import { readIfExists } from './inspect.js';
 import { isDue, type Period, type Renewal } from './lifetimes.js';
-import type { RevocationLookup } from './revocation-lookup.js';
+import { isUnchecked, type RevocationLookup } from './revocation-lookup.js';
 
 type Claims = Readonly<Record<string, unknown>>;
 
@@ -70,6 +70,27 @@ export async function isTokenRevoked(
   if ((await revocations.read()).hasToken) return true;
   await revocations.assertChecked(sitePaths.token);
   return false;
+}
+
+/**
+ * Returns the site's token, after a warning, if it is revoked or may be, so that it must not get a successor.
+ *
+ * @throws UncheckedError if the answer is unknown, and the token is expired or damaged
+ */
+export async function tokenToKeep(
+  site: string,
+  now: Date,
+  revocations: RevocationLookup | undefined,
+): Promise<string | undefined> {
+  const text = (await readIfExists(siteFile(site, sitePaths.token)))?.trim();
+  const claims = await readSiteToken(site);
+  const isUsable = claims !== undefined && (claims.expiresAt ?? Infinity) * 1000 > now.getTime();
+  if (isUsable && (await isUnchecked(isTokenRevoked(site, revocations), revocations))) return text;
+  if (!(await isTokenRevoked(site, revocations))) return undefined;
+  revocations?.warn(
+    `${sitePaths.token} was revoked, so it was not renewed; create tokens with "slipway user-data"`,
+  );
+  return text;
 }
 
 /** Returns undefined if the site has no readable token. */

@@ -4,6 +4,11 @@
 // source of revocations cannot be read, that takes an explicit flag. For example, "certs renew" on a stopped Compose site
 // renews the services' certificates, but fails for provisioning.jwt, because the store is on a volume.
 
+import { CommandError } from '../../command-error.js';
+
+/** A credential was not renewed, because it may be revoked. */
+export class UncheckedError extends CommandError {}
+
 export interface Revocations {
   hasKey(keyHash: string): boolean;
   /** True if the token that was looked up is revoked. For a site, that is its provisioning.jwt. */
@@ -17,9 +22,24 @@ export interface RevocationLookup<Found extends Revocations = Revocations> {
    * Call it before renewing an admin's certificate or a token that {@link read} does not list.
    *
    * @param credential completes "cannot renew"
-   * @throws CommandError if a source could not be read, unless the user has passed the flag
+   * @throws UncheckedError if a source could not be read, unless the user has passed the flag
    */
   assertChecked(credential: string): Promise<void>;
   /** Prints a warning about a revoked credential. */
   warn(message: string): void;
+}
+
+/** Returns true, after a warning, if a check fails with an {@link UncheckedError}. For a caller that can keep the credential. */
+export async function isUnchecked(
+  check: Promise<unknown>,
+  revocations: RevocationLookup | undefined,
+): Promise<boolean> {
+  try {
+    await check;
+    return false;
+  } catch (error) {
+    if (!(error instanceof UncheckedError)) throw error;
+    revocations?.warn(error.message);
+    return true;
+  }
 }
