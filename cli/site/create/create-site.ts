@@ -18,7 +18,7 @@ import { copyOwner, writeAtomically } from '../../files/write.js';
 import { createAuthorities } from '../certs/authorities.js';
 import { makeDevelopmentCertificates } from '../certs/development.js';
 import { lifetimeDays } from '../certs/lifetimes.js';
-import { isTokenRevoked } from '../certs/renew-token.js';
+import { tokenToKeep } from '../certs/renew-token.js';
 import type { RevocationLookup } from '../certs/revocation-lookup.js';
 import { type PublishedPorts, readPublishedPorts } from '../compose-file.js';
 import { siteDirectories, siteFiles, sitePaths } from '../file-table.js';
@@ -91,7 +91,7 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   const signingKey = parseSiteKey(seed, path('signingKey'));
   const secrets = (await readIfExists(path('secret'))) ?? `${randomBytes(32).toString('base64url')}\n`;
   const secret = newestSecret(secrets, path('secret'));
-  const keepsToken = preset.hasToken && (await isTokenRevoked(site, revocations));
+  const keptToken = preset.hasToken ? await tokenToKeep(site, now, revocations) : undefined;
 
   if (layout === 'compose') {
     // An invalid compose file must fail before anything is written.
@@ -107,6 +107,7 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
     // Only a flag gives the role to a certificate that may have lost it.
     grantsAdmin: options.publish || (publish && !existsSync(path('operatorCert'))),
     revocations,
+    keepsUnchecked: true,
     force,
     now,
   });
@@ -126,13 +127,7 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   const files = [...keptIfPresent, file('publicKey', rawPublicKey(signingKey.key).toString('hex'))];
   if (createsDigestKey) files.push(file('digestKey', `${randomBytes(32).toString('hex')}\n`));
   if (preset.hasToken) {
-    const revokedToken = keepsToken ? await readIfExists(path('token')) : undefined;
-    if (keepsToken)
-      revocations?.warn(
-        `${sitePaths.token} was revoked, so it was not renewed; create tokens with "slipway user-data"`,
-      );
-    const token =
-      revokedToken?.trim() ?? (await issueUnlimitedToken(authority.certificatePem, secret, signingKey, now));
+    const token = keptToken ?? (await issueUnlimitedToken(authority.certificatePem, secret, signingKey, now));
     files.push(file('token', token), file('userData', userData(network, token)));
   }
   for (const { path, text } of settings) files.push({ path, text, isPrivate: false });
