@@ -82,13 +82,17 @@ function nodesCauses(groups: readonly FindingGroup[]): NodesCause[] {
   }));
 }
 
-/** A claim on a bound name is a finding of that node instead, and closed enrolment is a cause of its own. */
+/** Returns the reasons for refusals that another cause already reports. */
+function explainedRefusals({ nodeKeys, siteProblems }: GetStatusResponse): string[] {
+  if (nodeKeys?.enrolmentClosed) return ['ENROLMENT_CLOSED', 'KEY_UNKNOWN'];
+  return siteProblems?.problems.some(({ kind }) => kind === 'NODES_UNKNOWN') ? ['KEY_UNKNOWN'] : [];
+}
+
+/** A claim on a bound name is a finding of that node instead. */
 function machinesCauses({ status, pending }: SiteReport, groups: Set<FindingGroup>): MachinesCause[] {
+  const explained = explainedRefusals(status);
   const names = (pending?.machines ?? [])
-    .filter(
-      ({ boundKey, refusal }) =>
-        !boundKey && !(status.nodeKeys?.enrolmentClosed && refusal?.reason === 'ENROLMENT_CLOSED'),
-    )
+    .filter(({ boundKey, refusal }) => !boundKey && !explained.includes(refusal?.reason ?? ''))
     .map(({ refusal }) => refusal?.identity ?? '');
   if (names.length === 0) return [];
   const isListed = ({ first, identities }: FindingGroup) =>

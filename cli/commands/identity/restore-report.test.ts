@@ -11,7 +11,12 @@ const closed: RestoredSite = { isClosed: true, isPublishing: true, needsApply: t
 
 function report(differences: Partial<Differences>, site: Partial<RestoredSite> = {}, options = {}): string {
   const view = { columns: 80 } as View;
-  return restoreReport({ ...same, ...differences }, { ...closed, ...site }, commandsFor(options), view);
+  return restoreReport(
+    { ...same, ...differences },
+    { ...closed, ...site },
+    commandsFor({ timeout: 0, ...options }),
+    view,
+  );
 }
 
 function commandsIn(text: string): string[] {

@@ -142,6 +142,16 @@ describe('one cause makes one entry', () => {
     ]);
   });
 
+  test.each<[string, Status]>([
+    ['ENROLMENT_CLOSED', { nodeKeys: { enrolmentClosed: true } }],
+    ['NODES_UNKNOWN', {}],
+  ])('for the problem %s and the nodes that the store has lost', (kind, status) => {
+    const pending = ListPendingMachinesResponse.fromPartial({
+      machines: [{ refusal: { identity: 'a', reason: 'KEY_UNKNOWN' } }],
+    });
+    expect(entriesOf([], { ...status, ...problem(kind) }, { pending })).toMatchObject([{ code: kind }]);
+  });
+
   test('for a machine that waits for approval', () => {
     const pending = ListPendingMachinesResponse.fromPartial({ machines: [{ refusal: { identity: 'a' } }] });
     expect(entriesOf([group('ENROLMENT_PENDING', 'a', 'APPROVAL_REQUIRED')], {}, { pending })).toMatchObject([
