@@ -44,7 +44,9 @@ describe('slipway certs renew', () => {
         (name) => pinOf(new X509Certificate(site.read(name))).caKeySha256,
       );
     const [before, oldCa] = [keys(), site.read('certs/ca.pem')];
-    expect((await site.renew(11)).renewed).toHaveLength(8);
+    // The command cannot read the revocations on a volume.
+    const assume = flags.includes('--compose') ? ['--assume-not-revoked'] : [];
+    expect((await site.renew(11, ...assume)).renewed).toHaveLength(8);
 
     expect(keys()).toEqual(before);
     site.verify(11);
