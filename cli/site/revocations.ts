@@ -17,8 +17,7 @@ import { contextOf } from './context.js';
 import { sitePaths } from './file-table.js';
 import { siteFile } from './layout.js';
 import { certificatesIn, openSite } from './operators.js';
-import { readSettings } from './settings.js';
-import { readStoreDirectly, unopenedStore } from './stored-revocations.js';
+import { readStoreDirectly, unopenedStores } from './stored-revocations.js';
 
 type Output = Pick<Terminal, 'env' | 'err'>;
 
@@ -188,17 +187,17 @@ function filesOf(site: string, onError: (error: unknown) => void): readonly stri
 
 /** @throws the first connection's error if all fail */
 async function askProvisioner(
-  { sites: [site], connections, token }: RevocationSources,
+  { connections, token }: RevocationSources,
   terminal: Output,
 ): Promise<StoreAnswer> {
   const request = { tokenFingerprint: token?.fingerprint, tokenId: token?.id };
-  const mayBeNew = site !== undefined && readSettings(site, 'provisioner').get('empty_store') === 'closed';
   return await withFirstConnection(connections(), terminal, async ({ client, call }) => {
     const { revoked, tokenRevoked } = await call(client.listRevokedOperators, request);
     if (token !== undefined && tokenRevoked === undefined)
       throw new Error('a provisioner before 0.6.0 reports revoked tokens only to "slipway token list"');
-    const status = mayBeNew ? await call(ProvisionerServiceService.getStatus, {}) : undefined;
-    const error = status?.nodeKeys?.storeIsNew ? new Error(unopenedStore) : undefined;
+    const { nodeKeys } = await call(ProvisionerServiceService.getStatus, {});
+    const whyClosed = unopenedStores[nodeKeys?.storeIsNew ? 'new' : 'restored'];
+    const error = nodeKeys?.enrolmentClosed ? new Error(whyClosed) : undefined;
     return { stored: revoked, hasToken: tokenRevoked === true, error };
   });
 }

@@ -25,7 +25,11 @@ export interface StoreReading {
   readonly whyIncomplete: string | undefined;
 }
 
-export const unopenedStore = 'it is new and has not been opened, so it may replace a lost one';
+/** Why a store is no evidence until a person has opened it. */
+export const unopenedStores = {
+  new: 'it is new and has not been opened, so it may replace a lost one',
+  restored: 'it has been restored and not opened since, so it may lack later revocations',
+} as const;
 
 /** @throws if the store is out of this command's reach, damaged or unreadable */
 export async function readStoreDirectly(
@@ -51,8 +55,9 @@ function whyIncomplete(
 ): string | undefined {
   if (awaitsRestore(site, stored)) return 'a restore waits for the provisioner to load it';
   if (stored === undefined) return hasNeverRun(site, dataDir) ? undefined : 'it is missing or empty';
+  if (stored.isRestored) return unopenedStores.restored;
   const closesEmptyStore = readSettings(site, 'provisioner').get('empty_store') === 'closed';
-  return closesEmptyStore && !stored.hasEnrolment ? unopenedStore : undefined;
+  return closesEmptyStore && !stored.hasEnrolment ? unopenedStores.new : undefined;
 }
 
 /** A container cannot delete a restore that it has loaded. */

@@ -54,7 +54,7 @@ export const approve: Advice = step(
 
 const replaceUnknownContent: Advice = [
   only('PUBLISHING', 'Repeat any later "slipway secret set", and apply your latest profiles'),
-  only('NOT_PUBLISHING', 'Repeat any later edits of the profiles, the secrets and the helper'),
+  only('NOT_PUBLISHING', "Repeat any later edits of the site's files"),
   step('UPDATE', 'Then run "slipway update NAME"'),
 ];
 

@@ -74,6 +74,19 @@ test('a store that is closed as a new one is no evidence, whether or not its pro
   expect(await run(...addEve)).toMatchObject(keptAdmin);
 });
 
+test('a restored store is no evidence until it is opened, whether or not its provisioner runs', async () => {
+  const { site, file, run, ok, use, addEve, address } = await adminSite();
+  await use();
+  await ok('backup', file, '--site', site);
+  await ok('restore', file, site, '--force');
+  await (await start(site))();
+  expect(await run(...addEve)).toMatchObject(refused);
+  await start(site);
+  expect(await run(...addEve)).toMatchObject(refused);
+  await ok('identity', 'open', '--provisioner', address);
+  expect(await run(...addEve)).toMatchObject(keptAdmin);
+});
+
 test.each([
   ['--compose', 'Compose volume'],
   ['--kubernetes', 'Kubernetes cluster'],

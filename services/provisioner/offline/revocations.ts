@@ -2,6 +2,8 @@
 
 import { join } from 'node:path';
 import { tryParseJson } from '../../../shared/json.js';
+import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';
+import { noLogId } from '../model/restored.js';
 import { type Revocation, revocationSchema } from '../operator/revocations.js';
 import type { RestoreTarget } from '../restore/pending-restore.js';
 import type { KeyedRow } from '../state/store/keyed-rows.js';
@@ -17,6 +19,8 @@ export interface StoredRevocations {
   readonly tokens: ReadonlySet<string>;
   /** True if enrolment has ever been opened in the store, or closed by a restore. */
   readonly hasEnrolment: boolean;
+  /** True from a restore until a person opens the site. */
+  readonly isRestored: boolean;
   /** The last restore that the store has loaded. */
   readonly restoreId: unknown;
 }
@@ -44,10 +48,13 @@ export async function readStoredRevocations({
   const rowsOf = (wanted: SpaceName) => rows.filter(({ space }) => space === wanted);
   const siteRow = (wanted: SiteKey) => rowsOf(siteSpace).findLast(({ key }) => key === wanted);
   const revocationIn = ({ value }: Row) => revocationSchema.parse(tryParseJson(value));
+  const enrolment = siteRow('enrolment');
   return {
     operators: new Map(rowsOf('revoked-operators').map((row) => [row.key, revocationIn(row)])),
     tokens: new Set(rowsOf('revoked-tokens').map(({ key }) => key)),
-    hasEnrolment: siteRow('enrolment') !== undefined,
+    hasEnrolment: enrolment !== undefined,
+    isRestored:
+      enrolment !== undefined && enrolmentSchema.parse(tryParseJson(enrolment.value)).logId === noLogId,
     restoreId: tryParseJson(siteRow('restore')?.value ?? ''),
   };
 }
