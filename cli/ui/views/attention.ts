@@ -50,6 +50,7 @@ function linkOf({ topic, code, reason }: Entry): Banner['link'] {
   if (topic === 'NODES') return { label: 'View nodes', page: 'nodes', query };
   if (topic === 'ROLLOUT' || topic === 'CHANGE')
     return { label: 'View change', page: 'change', query: { id: code } };
-  if (topic === 'MACHINES' || code === 'ENROLMENT_CLOSED') return { label: 'Review', page: 'identities' };
+  if (topic === 'MACHINES' || ['ENROLMENT_CLOSED', 'NODES_UNKNOWN'].includes(code))
+    return { label: 'Review', page: 'identities' };
   return code === 'PAUSED' ? undefined : { label: 'How to fix it', page: 'services' };
 }

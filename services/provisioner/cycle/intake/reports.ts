@@ -30,7 +30,7 @@ export interface ReportsOptions extends Pick<Runtime, 'clock' | 'log' | 'events'
   readonly findLoggedRun: (identity: Identity, runId: RunId) => Promise<RecordedRun | undefined>;
   /** Returns true if this site created the run ID, even if the run's events were lost. */
   readonly isOwnRun: (identity: Identity, runId: RunId) => boolean;
-  /** Called if a machine has the name's key and says that it is configured, but only an approval can establish that. */
+  /** Called if a machine has the name's key and reports that it is configured, but only an approval can establish that. */
   readonly onUnaccepted?: (node: SightedNode) => void;
   /** In a cluster, returns false while this member must emit no result for the node. */
   readonly owns: (identity: Identity) => boolean;

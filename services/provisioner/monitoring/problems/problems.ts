@@ -243,7 +243,7 @@ function enrolmentProblems({ enrolmentClosure: closure }: ProblemSources): Found
   });
 }
 
-/** A closed store is itself a problem, which covers the nodes that it lacks or has not heard from. */
+/** A closed store is itself a problem, which covers the nodes that it lacks, and those that have not checked in. */
 function restoreProblems({ differences, enrolmentClosure, membership }: ProblemSources): FoundProblem[] {
   const { unbound = 0, newer = 0, notSeen = 0 } = differences ?? {};
   const owner = membership ? ` of member ${membership.self.name}` : '';
