@@ -64,6 +64,10 @@ export function isPublishing(site: string): boolean {
   return readSettings(site, 'provisioner').get('publish') === 'true';
 }
 
+export function usesNodeKeys(site: string): boolean {
+  return !['off', 'false'].includes(readSettings(site, 'provisioner').get('node_keys') ?? 'off');
+}
+
 /** Returns true if the settings file itself contains a secret, such as a database password. */
 export function hasInlineSecret(site: string, service: Service): boolean {
   return secretsIn(rawSettings(site, service), settingsSchemas[service]).length > 0;

@@ -16,7 +16,7 @@ import type { Terminal } from '../terminal.js';
 import { storeOf } from './backup/site-store.js';
 import { sitePaths } from './file-table.js';
 import { isOnKubernetes, layoutOf, siteFile } from './layout.js';
-import { readSettings } from './settings.js';
+import { readSettings, usesNodeKeys } from './settings.js';
 
 export interface StoreReading {
   /** Undefined if the site has no store. */
@@ -55,7 +55,7 @@ function whyIncomplete(
 ): string | undefined {
   if (awaitsRestore(site, stored)) return 'a restore waits for the provisioner to load it';
   if (stored === undefined) return hasNeverRun(site, dataDir) ? undefined : 'it is missing or empty';
-  if (stored.isRestored) return unopenedStores.restored;
+  if (stored.isRestored && usesNodeKeys(site)) return unopenedStores.restored;
   const closesEmptyStore = readSettings(site, 'provisioner').get('empty_store') === 'closed';
   return closesEmptyStore && !stored.hasEnrolment ? unopenedStores.new : undefined;
 }

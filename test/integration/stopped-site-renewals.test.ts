@@ -1,6 +1,6 @@
 // Tests that no command renews an admin or a token that it could not check, with data_dir and with stores out of reach.
 
-import { appendFileSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createApp } from '../../services/provisioner/app.js';
@@ -84,6 +84,36 @@ test('a restored store is no evidence until it is opened, whether or not its pro
   await start(site);
   expect(await run(...addEve)).toMatchObject(refused);
   await ok('identity', 'open', '--provisioner', address);
+  expect(await run(...addEve)).toMatchObject(keptAdmin);
+});
+
+test('a copy of data_dir that is put back is no evidence, before or after its provisioner notices', async () => {
+  const { root, site, run, ok, addEve, address } = await adminSite();
+  appendFileSync(join(site, 'provisioner.yaml'), 'empty_store: closed\n');
+  const stop = await start(site);
+  await ok('identity', 'open', '--provisioner', address);
+  await stop();
+  cpSync(join(site, 'data'), join(root, 'copy'), { recursive: true });
+  rmSync(join(site, 'data'), { recursive: true });
+  renameSync(join(root, 'copy'), join(site, 'data'));
+  expect(await run(...addEve)).toMatchObject(refused);
+  await (await start(site))();
+  expect(await run(...addEve)).toMatchObject(refused);
+});
+
+test('a restored site without node keys is never opened, and so does not count as restored', async () => {
+  const { site, file, run, ok, use, addEve, address } = await adminSite();
+  const settings = join(site, 'provisioner.yaml');
+  writeFileSync(settings, readFileSync(settings, 'utf8').replace(/^node_keys:.*/m, 'node_keys: off'));
+  await use();
+  await ok('backup', file, '--site', site);
+  await ok('restore', file, site, '--force');
+  const stop = await start(site);
+  await run('plan', '--provisioner', address);
+  expect((await run('status', '--json', '--provisioner', address)).out).toMatch(
+    /^(?!.*ENROLMENT_CLOSED).*NO_REVISION/s,
+  );
+  await stop();
   expect(await run(...addEve)).toMatchObject(keptAdmin);
 });
 

@@ -115,7 +115,7 @@ export async function adminSite(url?: string) {
 }
 
 /** Returns a function that runs the command, and lists the files that it has replaced with a token or an admin's certificate. */
-export async function prepareRenewal({ prepare, yearsLater = 0 }: RenewingCommand, site: Site) {
+async function prepareRenewal({ prepare, yearsLater = 0 }: RenewingCommand, site: Site) {
   const argv = await prepare(site);
   const files = [adminFile, tokenFile, colleagueFile];
   const before = files.map(site.read);

@@ -4,6 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { expandHome } from '../../../shared/files/home.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
+import { provisionerWithoutChanges } from '../../connection/compat/older-provisioner.js';
 import { isUnimplemented } from '../../connection/extra.js';
 import { addConnectionOptions } from '../../connection/options.js';
 import { findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
@@ -18,7 +19,7 @@ import { defaultProfilesFile } from '../../site/profiles.js';
 import type { Terminal } from '../../terminal.js';
 import { askAboutSkipped, askAndApply, earlierFailure } from './approval.js';
 import { isDirty } from './commit-order.js';
-import { OlderRunner, olderProvisioner } from './compat/older-runner.js';
+import { OlderRunner } from './compat/older-runner.js';
 import { type Candidate, type Proposal, proposeCandidate, proposeUndo, readStored } from './proposal.js';
 import { plansWithFindings, prepareReview, type Review } from './review.js';
 import { type Context, type Flags, optionsOf, withUndoDefaults } from './runner.js';
@@ -105,7 +106,7 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
       review: await prepareReview(proposal, optionsOf(context.flags, proposal), status, context),
     };
   };
-  const { context, review } = await reviewWith(olderProvisioner(status)).catch((error: unknown) => {
+  const { context, review } = await reviewWith(provisionerWithoutChanges(status)).catch((error: unknown) => {
     if (!(error instanceof CommandError) || !isUnimplemented(error)) throw error;
     return reviewWith(`the provisioner runs version ${status.version}, which does not store changes`);
   });

@@ -9,7 +9,7 @@ import { isOfEnrolledNode } from '../../../shared/model/empty-store.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { confirm } from '../../confirm.js';
-import { comparesNodes } from '../../connection/compat/older-restore.js';
+import { comparesNodes } from '../../connection/compat/older-provisioner.js';
 import { withIdentities } from '../../connection/connect.js';
 import { commandsFor } from '../../connection/options.js';
 import { labelSite } from '../../connection/site-label.js';

@@ -74,7 +74,7 @@ function joinedSection(joined: readonly PendingMachine[], command: Command): Lin
       command('identity', 'approve', refusal?.identity ?? '', refusal?.nodeKey ?? 'FINGERPRINT'),
     );
   return [
-    `Joined or replaced since the backup: ${count(joined.length, 'node')}, without renewals until you approve. Any machine can make this claim, so first compare each key with "slipway agent status" on the machine:`,
+    `Joined or replaced since the backup: ${count(joined.length, 'node')}. A node gets no renewals until you approve it. Any machine can make this claim, so first compare each key with "slipway agent status" on the machine:`,
     ...approvals,
     ...(joined.length > maxNamed ? ['This lists all of them:', command('identity', 'pending')] : []),
     'Then run "slipway identity open" again, because the store also lacks their content. An ephemeral node that you do not approve is provisioned again once the site is open.',

@@ -24,7 +24,7 @@ import { assumeOption } from '../../site/revocations.js';
 import { type ContainerEngine, findContainerEngine } from '../../site/runtime/container-engine.js';
 import { installSite } from '../../site/runtime/runtime.js';
 import { assertSystemdSite } from '../../site/runtime/systemd.js';
-import { readSettings } from '../../site/settings.js';
+import { usesNodeKeys } from '../../site/settings.js';
 import type { Terminal } from '../../terminal.js';
 
 interface Options extends Omit<RestoreOptions, 'decryption'> {
@@ -158,9 +158,6 @@ function nextSteps(
   }[runtime];
   const select =
     context.kind === 'saved' && !context.isCurrent ? [`slipway context use ${context.name}`] : [];
-  const usesNodeKeys = !['off', 'false'].includes(
-    readSettings(site, 'provisioner').get('node_keys') ?? 'off',
-  );
   const pending =
     runtime === 'kubernetes'
       ? `The commands below load the store into the volume or database that ${sitePaths.helmValues} chooses.`
@@ -174,7 +171,7 @@ ${caAdvice(site, newerCas)}
 If the certificates have expired or this host has a new name, run "slipway certs renew [--host NAME]".
 ${runtime === 'systemd' ? 'The units are installed. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
 ${list([...start, ...select, 'slipway status'])}
-${usesNodeKeys ? openStep(created) : repeatStep(created)}`;
+${usesNodeKeys(site) ? openStep(created) : repeatStep(created)}`;
 }
 
 function caAdvice(site: string, { kinds, stale, reverted }: NewerCas): string {

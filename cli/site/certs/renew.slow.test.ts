@@ -37,38 +37,41 @@ describe('slipway certs renew', () => {
     site.verify(5.9);
   });
 
-  test.each([[], ['--compose']])('renews an expired site once, under the same keys %s', async (...flags) => {
-    const site = await newSite(...flags);
-    const keys = () =>
-      ['node-ca.pem', 'certs/ca.pem', 'certs/operator.pem'].map(
-        (name) => pinOf(new X509Certificate(site.read(name))).caKeySha256,
-      );
-    const [before, oldCa] = [keys(), site.read('certs/ca.pem')];
-    // The command cannot read the revocations on a volume.
-    const assume = flags.includes('--compose') ? ['--assume-not-revoked'] : [];
-    expect((await site.renew(11, ...assume)).renewed).toHaveLength(8);
+  test.each<string[]>([[], ['--compose']])(
+    'renews an expired site once, under the same keys %s',
+    async (...flags) => {
+      const site = await newSite(...flags);
+      const keys = () =>
+        ['node-ca.pem', 'certs/ca.pem', 'certs/operator.pem'].map(
+          (name) => pinOf(new X509Certificate(site.read(name))).caKeySha256,
+        );
+      const [before, oldCa] = [keys(), site.read('certs/ca.pem')];
+      // The command cannot read the revocations on a volume.
+      const assume = flags.includes('--compose') ? ['--assume-not-revoked'] : [];
+      expect((await site.renew(11, ...assume)).renewed).toHaveLength(8);
 
-    expect(keys()).toEqual(before);
-    site.verify(11);
-    site.verify(16);
-    expect(site.read('certs/ca.pem')).toContain(oldCa);
-    expect(parseStatements(site.read('ca-statements.json')).map(({ cas }) => cas.join(''))).toEqual([
-      String(new X509Certificate(site.read('certs/ca.pem'))),
-    ]);
-    expect(decodeJwt(site.read('provisioning.jwt')).exp).toBeGreaterThan(inYear(20).getTime() / 1000);
-    expect(site.read('cloud-init.yaml')).toContain(site.read('provisioning.jwt'));
-    expect(await site.renew(11)).toMatchObject({ code: 0, renewed: [] });
-    const mint = [
-      'token',
-      'provisioning',
-      site.path('new.jwt'),
-      '--signing-key',
-      site.path('site.seed'),
-      '--ca',
-      site.path('certs/ca.pem'),
-    ];
-    expect(await slipway(mint)).toMatchObject({ code: 0 });
-  });
+      expect(keys()).toEqual(before);
+      site.verify(11);
+      site.verify(16);
+      expect(site.read('certs/ca.pem')).toContain(oldCa);
+      expect(parseStatements(site.read('ca-statements.json')).map(({ cas }) => cas.join(''))).toEqual([
+        String(new X509Certificate(site.read('certs/ca.pem'))),
+      ]);
+      expect(decodeJwt(site.read('provisioning.jwt')).exp).toBeGreaterThan(inYear(20).getTime() / 1000);
+      expect(site.read('cloud-init.yaml')).toContain(site.read('provisioning.jwt'));
+      expect(await site.renew(11)).toMatchObject({ code: 0, renewed: [] });
+      const mint = [
+        'token',
+        'provisioning',
+        site.path('new.jwt'),
+        '--signing-key',
+        site.path('site.seed'),
+        '--ca',
+        site.path('certs/ca.pem'),
+      ];
+      expect(await slipway(mint)).toMatchObject({ code: 0 });
+    },
+  );
 
   test('extends one-year certificates at once, including additional operators', async () => {
     const site = await newSite();

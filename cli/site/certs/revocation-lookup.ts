@@ -21,7 +21,7 @@ export interface RevocationLookup<Found extends Revocations = Revocations> {
   /**
    * Call it before renewing an admin's certificate or a token that {@link read} does not list.
    *
-   * @param credential completes "cannot renew"
+   * @param credential names it in the error, such as "the admin ann"
    * @throws UncheckedError if a source could not be read, unless the user has passed the flag
    */
   assertChecked(credential: string): Promise<void>;

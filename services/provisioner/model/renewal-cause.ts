@@ -13,6 +13,8 @@ export interface RenewalSite {
   readonly approvedCas: Partial<Record<CredentialKind, Approval>>;
   /** True from a restore until an operator reopens the site. */
   readonly isEnrolmentClosed: boolean;
+  /** True if the site publishes its profiles, and nothing was published since a restore. */
+  readonly hasRestoredRevision?: boolean | undefined;
   readonly endsWithCa: (credential: Credential) => boolean;
 }
 

@@ -1,11 +1,19 @@
-// Decides which renewals wait while enrolment is closed. A restored site may grant older names than a certificate has.
+// Decides which renewals wait after a restore. A restored site may grant older names than a certificate has.
 
 import { type Credential, credentialId } from '../../../shared/model/installation.js';
 import { type Delivery, hasKnownFiles, termsOf } from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import { faultOf } from './node-condition.js';
 import type { NodeRecord, WaitingRenewal } from './node-record.js';
-import { overdueShare } from './renewal-cause.js';
+import { overdueShare, type RenewalSite } from './renewal-cause.js';
+import { hasUnknownContent } from './unknown-content.js';
+
+type RestoredSite = Pick<RenewalSite, 'isEnrolmentClosed' | 'hasRestoredRevision'>;
+
+/** Returns true if the site may grant the node older names: it is closed, or its revision is older than the node's content. */
+export function holdsRenewals(site: RestoredSite, record: NodeRecord): boolean {
+  return site.isEnrolmentClosed || (site.hasRestoredRevision === true && hasUnknownContent(record));
+}
 
 /**
  * Returns false if the credential is known to have the names that a renewal would give it. A node reports only a digest of
@@ -46,11 +54,11 @@ export function recordedWait(
 export function currentWait(
   record: NodeRecord,
   credential: Credential,
-  isEnrolmentClosed: boolean,
+  site: RestoredSite,
   now: number,
 ): WaitingRenewal | undefined {
   const wait = recordedWait(record, credential);
-  if (wait === undefined || !isEnrolmentClosed) return undefined;
+  if (wait === undefined || !holdsRenewals(site, record)) return undefined;
   return isInForce(wait, credential, now) ? wait : undefined;
 }
 

@@ -3,14 +3,15 @@
 import { join } from 'node:path';
 import { tryParseJson } from '../../../shared/json.js';
 import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';
-import { noLogId } from '../model/restored.js';
 import { type Revocation, revocationSchema } from '../operator/revocations.js';
 import type { RestoreTarget } from '../restore/pending-restore.js';
 import type { KeyedRow } from '../state/store/keyed-rows.js';
 import { type SiteKey, type SpaceName, siteSpace } from '../state/store/keyed-store.js';
 import { isIntact, parseLine, readLines } from '../state/store/local/journal-file.js';
 import { checkLine, type Entry, fileName } from '../state/store/local/keyed-journal.js';
+import { readMarkedLogId } from '../state/store/local/open.js';
 import { Database, DatabaseError } from '../state/store/postgres/database.js';
+import { readVerifiedLogId } from '../state/store/postgres/verify-head.js';
 
 export interface StoredRevocations {
   /** By key hash. */
@@ -19,13 +20,19 @@ export interface StoredRevocations {
   readonly tokens: ReadonlySet<string>;
   /** True if enrolment has ever been opened in the store, or closed by a restore. */
   readonly hasEnrolment: boolean;
-  /** True from a restore until a person opens the site. */
+  /** True from a restore or a failover until a person opens the site. */
   readonly isRestored: boolean;
   /** The last restore that the store has loaded. */
   readonly restoreId: unknown;
 }
 
 type Row = Omit<KeyedRow, 'version'>;
+
+interface Contents {
+  readonly rows: readonly Row[];
+  /** The ID under which the event log would continue. Undefined if it would get a new one. */
+  readonly logId: string | undefined;
+}
 
 const spaces = ['revoked-operators', 'revoked-tokens', siteSpace] as const satisfies SpaceName[];
 const wantedLine = new RegExp(`"space":"(?:${spaces.join('|')})"`);
@@ -43,24 +50,25 @@ export async function readStoredRevocations({
   site,
   dataDir,
 }: Pick<RestoreTarget, 'url' | 'site' | 'dataDir'>): Promise<StoredRevocations | undefined> {
-  const rows = url === undefined ? await rowsInJournal(dataDir) : await rowsInDatabase(url, site);
-  if (rows === undefined) return undefined;
+  const found = url === undefined ? await readDataDir(dataDir) : await readDatabase(url, site);
+  if (found === undefined) return undefined;
+  const { rows, logId } = found;
   const rowsOf = (wanted: SpaceName) => rows.filter(({ space }) => space === wanted);
   const siteRow = (wanted: SiteKey) => rowsOf(siteSpace).findLast(({ key }) => key === wanted);
   const revocationIn = ({ value }: Row) => revocationSchema.parse(tryParseJson(value));
   const enrolment = siteRow('enrolment');
+  const openedUnder = enrolment && enrolmentSchema.parse(tryParseJson(enrolment.value)).logId;
   return {
     operators: new Map(rowsOf('revoked-operators').map((row) => [row.key, revocationIn(row)])),
     tokens: new Set(rowsOf('revoked-tokens').map(({ key }) => key)),
     hasEnrolment: enrolment !== undefined,
-    isRestored:
-      enrolment !== undefined && enrolmentSchema.parse(tryParseJson(enrolment.value)).logId === noLogId,
+    isRestored: openedUnder !== undefined && openedUnder !== logId,
     restoreId: tryParseJson(siteRow('restore')?.value ?? ''),
   };
 }
 
 /** Ignores deletions, because the entries that matter here are never deleted. */
-async function rowsInJournal(dataDir: string): Promise<Row[] | undefined> {
+async function readDataDir(dataDir: string): Promise<Contents | undefined> {
   const path = join(dataDir, fileName);
   const rows: Row[] = [];
   let number = 0;
@@ -75,20 +83,20 @@ async function rowsInJournal(dataDir: string): Promise<Row[] | undefined> {
     }
   }
   // The first line has only the format.
-  return number > 1 ? rows : undefined;
+  return number > 1 ? { rows, logId: await readMarkedLogId(dataDir) } : undefined;
 }
 
-async function rowsInDatabase(
+async function readDatabase(
   url: NonNullable<RestoreTarget['url']>,
   site: string,
-): Promise<Row[] | undefined> {
+): Promise<Contents | undefined> {
   const database = await Database.create(url, site);
   const table = `${database.schema}.keyed`;
   try {
     const entries = await database.query(`select from ${table} limit 1`);
     if (entries.length === 0) return undefined;
     const text = `select space, key, value from ${table} where space = any($1)`;
-    return await database.query<Row>(text, [spaces]);
+    return { rows: await database.query<Row>(text, [spaces]), logId: await readVerifiedLogId(database) };
   } catch (error) {
     if (error instanceof DatabaseError && error.code === undefinedTable) return undefined;
     throw error;

@@ -9,10 +9,8 @@ import {
   type ChangeOptions,
   PlanChangeResponse,
 } from '../../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { MemberState } from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { NodeFilter, NodeState } from '../../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { PlanNodesResponse } from '../../../../shared/gen/slipway/provisioner/v1/plan.js';
-import type { GetStatusResponse } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RevisionServiceService as revisions } from '../../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { RolloutServiceService } from '../../../../shared/gen/slipway/provisioner/v1/rollouts.js';
 import type { Identity } from '../../../../shared/model/identity.js';
@@ -155,17 +153,4 @@ export class OlderRunner implements ChangeRunner {
 function withoutSkipped(nodes: readonly MatchedNode[], { skipped }: ChangeOptions): MatchedNode[] {
   const names = new Set(skipped);
   return nodes.filter(({ identity }) => !names.has(identity));
-}
-
-/** Names a provisioner that is older than 0.6.0. Any live member counts, because the command can reconnect to it. */
-export function olderProvisioner({ version, cluster }: GetStatusResponse): string | undefined {
-  const member = cluster?.members.find(
-    (each) => each.state !== MemberState.DOWN && lacksChanges(each.version),
-  );
-  if (member !== undefined) return `member ${member.name} runs version ${member.version}`;
-  return lacksChanges(version) ? `the provisioner runs version ${version}` : undefined;
-}
-
-function lacksChanges(version: string): boolean {
-  return /^0\.[0-5]\./.test(version);
 }

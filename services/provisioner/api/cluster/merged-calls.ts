@@ -148,7 +148,9 @@ export async function revokeInCluster(call: RoutedCall<RevocationReach>): Promis
   const answers = others.map((member) =>
     call.at(member, memberTimeoutMs(call)).catch((error: unknown) => {
       const tooOld = `member ${member.name}: it is too old to enforce revocations; upgrade it`;
-      return { enforcedBy: [], unconfirmed: [isUnknownRpc(error) ? tooOld : messageOf(error)] };
+      const forget = `; if the member is gone for good, run "slipway cluster forget ${member.name}"`;
+      const why = messageOf(error) + (member.state === 'DOWN' ? forget : '');
+      return { enforcedBy: [], unconfirmed: [isUnknownRpc(error) ? tooOld : why] };
     }),
   );
   const all: RevocationReach[] = [own, ...(await Promise.all(answers))];

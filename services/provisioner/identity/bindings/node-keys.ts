@@ -138,6 +138,11 @@ export class NodeKeys {
     };
   }
 
+  /** Returns false if node_keys is off, because such a site is never opened. @throws the store's error */
+  async isStoreRestored(): Promise<boolean> {
+    return this.mode !== 'off' && (await this.enrolmentSwitch.isRestored());
+  }
+
   start(): void {
     if (this.mode === 'off') return;
     this.enrolmentSwitch.watch();

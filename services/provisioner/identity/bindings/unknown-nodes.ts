@@ -1,7 +1,8 @@
 // Keeps the enrolled nodes that a restored store lacks, until a person approves, retires or forgets each.
 //
-// Such a node has received its first configuration after the backup. It keeps running, but gets no renewals. Its refusals show it only for an hour after
-// its last report, and not across a restart, so each member copies those of its own names into the store.
+// Such a node has received its first configuration after the backup. It keeps running, but gets no renewals. Its refusals
+// show it only for an hour after its last report, and not across a restart, so each member copies those of its own names
+// into the store.
 
 import { z } from 'zod';
 import { isOfEnrolledNode } from '../../../../shared/model/empty-store.js';

@@ -60,16 +60,16 @@ function otherAdvice({ record }: Subject): string | undefined {
 export function renewalWaiting({ record, site, now }: Subject): Detected {
   if (record.waitingRenewals === undefined) return undefined;
   const credentials = currentInstallation(record)?.credentials ?? [];
-  const waits = credentials.flatMap((each) => currentWait(record, each, site.isEnrolmentClosed, now) ?? []);
+  const waits = credentials.flatMap((each) => currentWait(record, each, site, now) ?? []);
   const [first] = waits.toSorted((a, b) => a.until - b.until);
   if (first === undefined) return undefined;
   const areKnown = knownCredentials(record).length > 0;
   const names = areKnown ? waits.map(({ id }) => describeCredential(id)).join(' and ') : 'certificates';
   return {
     cause: `waits to renew its ${names}, because the restored site may grant other names`,
-    details: `the names can change at ${formatTimestamp(first.until)}, even if the site stays closed`,
+    details: `the names can change at ${formatTimestamp(first.until)} in any case`,
     since: first.since,
-    origin: 'ENROLMENT_CLOSED',
+    origin: site.isEnrolmentClosed ? 'ENROLMENT_CLOSED' : 'CONTENT_UNKNOWN',
   };
 }
 

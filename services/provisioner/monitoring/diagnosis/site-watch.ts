@@ -33,6 +33,7 @@ export interface SiteWatchOptions {
   readonly isHelperFailing?: () => boolean;
   readonly lacksRevision?: () => boolean;
   readonly isEnrolmentClosed: () => boolean;
+  readonly hasRestoredRevision?: () => boolean | undefined;
   readonly enrolmentClosure?: () => SiteState['enrolmentClosure'];
   readonly isPaused: () => boolean;
   readonly logId?: () => string;
@@ -115,6 +116,7 @@ export class SiteWatch {
       isHelperFailing: this.#options.isHelperFailing?.(),
       lacksRevision: lacksRevision?.() ?? false,
       isEnrolmentClosed: isEnrolmentClosed(),
+      hasRestoredRevision: this.#options.hasRestoredRevision?.(),
       enrolmentClosure: this.#options.enrolmentClosure?.(),
       isPaused: isPaused(),
       logId: this.#options.logId?.(),

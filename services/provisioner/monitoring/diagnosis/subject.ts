@@ -48,6 +48,8 @@ export interface SiteState {
   /** True if the site publishes its profiles, and has no revision in use. */
   readonly lacksRevision?: boolean;
   readonly isEnrolmentClosed: boolean;
+  /** True if the site publishes its profiles, and nothing was published since a restore. */
+  readonly hasRestoredRevision?: boolean | undefined;
   readonly enrolmentClosure?: EnrolmentClosure | undefined;
   readonly isPaused: boolean;
   /** The event log's ID, which changes if the store goes back in time. */

@@ -51,7 +51,7 @@ export function createPlanners(
     basis,
     peers: planPeers,
     recordOf: records.get,
-    restoredLogId: async () => ((await nodeKeys.enrolmentSwitch.isRestored()) ? logId() : undefined),
+    restoredLogId: async () => ((await nodeKeys.isStoreRestored()) ? logId() : undefined),
     clock: runtime.clock,
   };
   const pacer = new CandidatePacer(clock);

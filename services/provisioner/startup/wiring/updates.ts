@@ -48,6 +48,7 @@ export function createUpdater(
   const renewalSite = (): RenewalSite => ({
     approvedCas: caApproval.current,
     isEnrolmentClosed: nodeKeys.enrolmentSwitch.isClosed,
+    hasRestoredRevision: base.profiles?.status.publication?.isRestored,
     endsWithCa: (credential) => runs.runner.enrolment.issuer?.endsWithCa(credential) ?? false,
   });
   const startRun = createUpdateRunner({
@@ -151,7 +152,7 @@ export function createRolloutSite(
     presence: new PresenceProbe({ ...runtime, ...timeouts, dial, tunnels }),
     evaluator: planner.evaluator,
     storeId: base.logId,
-    isStoreRestored: () => nodeKeys.enrolmentSwitch.isRestored(),
+    isStoreRestored: () => nodeKeys.isStoreRestored(),
     catchUpMs: config.update_catch_up,
     events: runtime.events,
     clock: runtime.clock,
@@ -215,6 +216,7 @@ export function createSiteWatch(
     onChange,
     loadRollouts: async () => ({ ...(await pending.load()), failedProfiles: await results.failedProfiles() }),
     isEnrolmentClosed: () => nodeKeys.enrolmentSwitch.isClosed,
+    hasRestoredRevision: () => profiles?.status.publication?.isRestored,
     enrolmentClosure: () => nodeKeys.enrolmentSwitch.closure,
     traits: {
       hasProfiles: profiles !== undefined,

@@ -64,7 +64,7 @@ export function wasPostponed(credential: Credential, { record, node, now }: Situ
 }
 
 function awaitsReopening(credential: Credential, { record, site, checkIn, now }: Situation): boolean {
-  const wait = currentWait(record, credential, site.isEnrolmentClosed, now);
+  const wait = currentWait(record, credential, site, now);
   if (wait === undefined) return false;
   return !(wait.endsOnRequest && checkIn.renewalDue);
 }

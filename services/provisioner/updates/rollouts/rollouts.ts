@@ -216,7 +216,8 @@ export class Rollouts {
     const storeId = this.#context.storeId();
     const fresh = {
       storeId,
-      catchUpUntil: isRestored(found, storeId) ? undefined : found.catchUpUntil,
+      // A decision from before a restore does not cover content that is newer than the store.
+      ...(isRestored(found, storeId) && { catchUpUntil: undefined, isNamed: undefined }),
       driver: membership.self.instance,
       resumedBy: by,
       failures: 0,

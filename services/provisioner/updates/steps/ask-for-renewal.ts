@@ -58,7 +58,7 @@ export async function askForRenewal(run: UpdateRun): Promise<UpdateStepResult> {
   if (grant === undefined) return asked;
 
   const { terms, grantedIds } = renewalTerms(match, grant, failures);
-  const waits = scope.isSiteOpen ? [] : await orDeferral(waitsOf(run, scope, grant.credentials, terms));
+  const waits = scope.isHeld ? await orDeferral(waitsOf(run, scope, grant.credentials, terms)) : [];
   if ('outcome' in waits) return waits;
   if (waits.length > 0) return endUpdate({ kind: 'UNCHANGED', waits });
   const granted = grantedIds.filter((id) => id !== 'SERVER_TOKEN' || run.settings.features.ed25519);
@@ -136,11 +136,11 @@ async function waitsOf(
  * may still have to repeat an edit of their names.
  */
 function substituteTerms(
-  { match, isSiteOpen }: Scope,
+  { match, isHeld }: Scope,
   grant: Delivery,
   { serverClaims }: CredentialTerms,
 ): CredentialTerms {
-  const isSettled = isSiteOpen || grant === match.granted;
+  const isSettled = !isHeld || grant === match.granted;
   const issueCertificate = isSettled ? grant.credentials.issueCertificate : undefined;
   return { ...grant.credentials, serverClaims, issueCertificate };
 }

@@ -7,7 +7,7 @@ import type { CredentialTerms, Delivery } from '../../model/delivery.js';
 import type { DeliveryMatch } from '../../model/delivery-match.js';
 import { failedOnNode, type RenewalFailure, type WaitingRenewal } from '../../model/node-record.js';
 import { causeOf } from '../../model/renewal-cause.js';
-import { mayChangeNames, waitFor } from '../../model/waiting-renewals.js';
+import { holdsRenewals, mayChangeNames, waitFor } from '../../model/waiting-renewals.js';
 import { matchInstalled, type UpdateRun } from './update-run.js';
 
 /** The part of a renewal that the node has confirmed on the run's own connection. */
@@ -19,16 +19,17 @@ export interface Scope {
   readonly due: readonly Credential[];
   /** The last failures of the selected credentials. */
   readonly failures: readonly RenewalFailure[];
-  /** False while enrolment is closed after a restore. */
-  readonly isSiteOpen: boolean;
+  /** See {@link holdsRenewals}. */
+  readonly isHeld: boolean;
 }
 
 /** @throws the store's error */
 export async function confirmScope(run: UpdateRun): Promise<Scope> {
   const { credentials: requested, record, cause } = run.update;
   const match = await matchInstalled(run);
-  const isSiteOpen = await run.isEnrolmentOpen();
+  const isEnrolmentClosed = !(await run.isEnrolmentOpen());
   const site = run.renewalSite();
+  const isHeld = holdsRenewals({ ...site, isEnrolmentClosed }, record);
   const facts = { node: match, site, now: run.clock.now() };
   const selected = match.credentials.filter((each) => requested?.includes(credentialId(each)) ?? true);
   const ids = selected.map(credentialId);
@@ -38,11 +39,11 @@ export async function confirmScope(run: UpdateRun): Promise<Scope> {
   const due = selected
     .filter((each) => wasReported(each, record.installation?.credentials))
     .filter((each) => isRequested || causeOf([each], facts) !== 'REQUESTED');
-  return { match, selected, due, failures, isSiteOpen };
+  return { match, selected, due, failures, isHeld };
 }
 
 /**
- * Returns the waits of the selected credentials on a closed site.
+ * Returns the waits of the selected credentials of a node whose renewals are held.
  *
  * @param digests those of the names that the renewal would deliver
  */

@@ -124,6 +124,23 @@ describe('after a restore', () => {
     expect(site.problems).toEqual([]);
   });
 
+  test('a rollout that named a node before the backup leaves its newer content alone when it is resumed', async () => {
+    const site = await RestoredSite.open({ nodes: ['db1', 'web1'] });
+    const { scene } = site;
+    scene.switchOff('db1', 60_000);
+    const id = await site.updateByName(['db1']);
+    const backup = await site.backUp();
+    await site.wait(checkInMs);
+    await site.rotateSecret();
+    await site.resultOf(await site.merge());
+    await site.restore(backup);
+    await site.wait(checkInMs);
+    await complete(scene, scene.operator.rollouts.resume(id, 'operator'));
+    await site.wait(checkInMs);
+    expect(await site.nodesOf(id)).toEqual({ db1: 'CONTENT_UNKNOWN' });
+    expect(scene.ledger.onDisk('db1').password).toBe('secret 1');
+  });
+
   test('an absent node keeps newer content when it returns to a rollout that was planned without it', async () => {
     const site = await afterRotation(({ scene }) => {
       scene.switchOff('db1', 400_000);

@@ -142,6 +142,12 @@ async function resumeLog(
   return new LmdbStore(file, logId);
 }
 
+/** Returns the log's ID without opening the log. Undefined if it is unknown, or if the folder is a copy. */
+export async function readMarkedLogId(dataDir: string): Promise<string | undefined> {
+  const mark = await readHighWaterMark(dataDir);
+  return mark === undefined || isCopy(logFolderOf(dataDir), mark) ? undefined : mark.logId;
+}
+
 function isCopy(folder: string, mark: HighWaterMark): boolean {
   const copyId = copyIdOf(folder);
   if (copyId === undefined || mark.copyId === undefined) return false;

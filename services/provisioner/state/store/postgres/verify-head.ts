@@ -76,6 +76,16 @@ export async function verifyHead(
   return head;
 }
 
+/** Returns the log's ID without a write. Undefined if the head was last verified on another server. @throws DatabaseError */
+export async function readVerifiedLogId(database: Database): Promise<string | undefined> {
+  const { schema } = database;
+  const [head] = await database.query<Pick<VerifiedHead, 'logId'>>(
+    `select log_id as "logId" from ${schema}.log_head h, ${schema}.server_identity s
+     where h.xmin = written_by and h.system_id = s.system_id and h.timeline = s.timeline`,
+  );
+  return head?.logId;
+}
+
 function reasonToReplace(
   found: Evidence,
   seen: SeenHead | undefined,
