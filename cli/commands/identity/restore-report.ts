@@ -53,6 +53,7 @@ function firstSteps({ isPublishing, needsApply }: RestoredSite, command: Command
     command('token', 'revoke', 'TOKEN'),
     command('operator', 'revoke', 'NAME'),
     command('identity', 'retire', 'NAME'),
+    'The site may not know an operator who was added since, but that certificate works. Pass its file or key hash instead of NAME. If you have neither, replace the site CA with "slipway ca rotate site".',
   ];
   const effect =
     'Once the site is open, new machines get the restored secrets and profiles, and renewals can deliver the restored certificate names.';
@@ -92,7 +93,7 @@ function newerSection(
     ? 'set the latest secrets and applied the latest profiles'
     : 'repeated your edits';
   return [
-    `Newer content or secrets than the store has: ${describe(newer)}.${which} Only a command that names a node replaces its content. Once you have ${repeat}, run:`,
+    `Newer content or secrets than the store has: ${describe(newer)}.${which} Only a command that names a node replaces its content, so others, such as apply, fail on it. Once you have ${repeat}, run:`,
     command('update', ...newer.names),
     ...listAll(newer, 'CONTENT_UNKNOWN', command),
   ];

@@ -30,3 +30,8 @@ test.each([
   const match = matchDeliveries(stored, { runId }, lastRun);
   expect(isUnknownContent(match, { run } as NodeRecord)).toBe(expected);
 });
+
+test("a profile's configuration is unknown if only the record has survived a failover", () => {
+  const record = { run: { runId: first, outcome: 'PROVISIONED' }, profile: 'db' } as NodeRecord;
+  expect(isUnknownContent(matchDeliveries([], { runId: first }, first), record)).toBe(true);
+});

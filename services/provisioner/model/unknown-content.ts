@@ -9,11 +9,13 @@ import { hasKnownFiles } from './delivery.js';
 import type { DeliveryMatch } from './delivery-match.js';
 import { findRun, installedRun, type NodeRecord } from './node-record.js';
 
-/** Returns true if the node's latest configuration is neither among its deliveries nor in its record. */
+/** Returns true if the node's latest configuration is newer than its stored deliveries. */
 export function isUnknownContent(match: DeliveryMatch, record: NodeRecord): boolean {
   const { installed, configurationId, lastDelivered } = match;
   if (installed !== undefined && hasKnownFiles(installed)) return false;
   if (configurationId !== lastDelivered) return false;
+  // A cluster member keeps its records through a failover, so a record can outlast its delivery.
+  if (record.revision !== undefined || record.profile !== undefined) return true;
   // Early releases, and sites without profiles and node keys, recorded their runs but stored no deliveries.
   return findRun(record, configurationId)?.outcome !== 'PROVISIONED';
 }

@@ -160,8 +160,9 @@ export class BindingCommands {
   }
 
   async retire(identity: Identity, by: string): Promise<Updated> {
-    const { bindings, records, events, clock } = this.#options;
-    const isKnown = await this.#isKnown(identity);
+    const { bindings, records, events, clock, enrolmentSwitch } = this.#options;
+    // A restored store may lack the name, and a lost retirement must be repeated before its node returns.
+    const isKnown = enrolmentSwitch.closure === 'RESTORED' || (await this.#isKnown(identity));
     const updated = await bindings.update(identity, (current) => {
       if (current === undefined && !isKnown) throw unknownName('retire', identity);
       if (current?.retired !== undefined) return current;

@@ -239,7 +239,7 @@ const table = {
   RENEWAL_WAITING: {
     severity: 'WARNING',
     health: 'WAITING',
-    title: 'with a renewal that waits for the site to be reopened',
+    title: 'with a renewal that waits after a restore',
     meaning:
       "After a restore, a renewal waits because it [could change a usable certificate's names](updates.md#renewals-after-a-restore). Ends when the site is open and has the latest profiles, or when the certificate is replaced, unusable or past three quarters of its lifetime",
     advice: [

@@ -219,6 +219,22 @@ describe('after a restore', () => {
     expect(site.problems).toEqual(['CONTENT_UNKNOWN']);
   });
 
+  test('a retirement can be repeated for a name that the backup lacks, before its node returns', async () => {
+    const site = await RestoredSite.open({ nodes: ['web1'] });
+    const { scene } = site;
+    const backup = await site.backUp();
+    await scene.addMachine('web2');
+    scene.switchOff('web2', checkInMs);
+    scene.simulation.crashDiscovery(1_000);
+    await site.restore(backup);
+    await site.wait(10_000);
+    await complete(scene, scene.operator.retire('web2' as Identity));
+    await site.openSite();
+    await site.wait(2 * checkInMs);
+    expect(site.problems).toEqual([]);
+    await expect(complete(scene, scene.operator.retire('typo' as Identity))).rejects.toThrow('no binding');
+  });
+
   test.each(['retire', 'forget'] as const)(
     'a node that joined since stays a problem while it is off and across a restart, until "identity %s"',
     async (command) => {

@@ -146,14 +146,14 @@ describe.each([
     expect(await at(410)).toBe('kept');
     simulation.crashProvisioner();
     expect(await at(430)).toBe('kept');
-    expect(findings()).toEqual(['RENEWAL_WAITING', 'CONDITION_UNKNOWN']);
+    expect(findings()).toEqual(['RENEWAL_WAITING', 'CONTENT_UNKNOWN', 'CONDITION_UNKNOWN']);
     expect(results.filter((each) => each !== 'SENT').join()).toMatch(/^UNCHANGED(,UNCHANGED)?$/);
     expect(results.length).toBeLessThan(8);
     if (options.tokenHours === 3) expect(read('server.jwt')).not.toBe(token);
     site.terms = edited;
     await complete({ simulation }, simulation.provisioner?.bindingCommands.openEnrolment('operator'));
     expect(await at(437)).toBe('new');
-    expect(findings()).toEqual(['CONDITION_UNKNOWN']);
+    expect(findings()).toEqual(['CONTENT_UNKNOWN', 'CONDITION_UNKNOWN']);
   });
 
   test('a CA rotation waits for the reopening', async () => {

@@ -112,7 +112,10 @@ describe('the plan', () => {
         0,
         true,
       ]);
-      expect(await roll({ allowRemoval: true })).toMatchObject({ end: 'FINISHED', failed: 0 });
+      expect(await roll({ allowRemoval: true, isNamed: isRestored })).toMatchObject({
+        end: 'FINISHED',
+        failed: 0,
+      });
       expect([record(n1)?.profile, (await update(n1))?.state]).toEqual([undefined, 'UNCHANGED']);
     },
   );
@@ -125,9 +128,13 @@ describe('the plan', () => {
     for (const identity of [n1, n2]) site.overrides[identity] = { certificate: undefined };
     await site.edit({});
     const haveKeys = () => [n1, n2].map((identity) => site.diskOf(identity).read(keyPath) !== undefined);
-    expect(await roll()).toMatchObject({ end: 'FINISHED', reasons: { [n1]: 'REMOVAL_NOT_PLANNED' } });
+    expect(await roll({ isNamed: true })).toMatchObject({
+      end: 'FINISHED',
+      reasons: { [n1]: 'REMOVAL_NOT_PLANNED' },
+    });
     expect([(await update(n1, true))?.reason, ...haveKeys()]).toEqual(['REMOVAL_NOT_PLANNED', true, false]);
-    await roll({ allowRemoval: true });
+    expect(await roll({ allowRemoval: true })).toMatchObject({ reasons: { [n1]: 'CONTENT_UNKNOWN' } });
+    await roll({ allowRemoval: true, isNamed: true });
     expect(haveKeys()).toEqual([false, false]);
   });
 
