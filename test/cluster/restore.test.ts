@@ -30,6 +30,12 @@ function startMembers(site: KeySite, url: string): Promise<Program[]> {
   );
 }
 
+async function restoreDump(database: string, dump: string): Promise<void> {
+  await postgres().sql(database, 'alter schema slipway_default rename to slipway_replaced');
+  await postgres().restore(database, dump, ['--single-transaction']);
+  await postgres().sql(database, 'drop schema slipway_replaced cascade');
+}
+
 async function renewAfterRestore({ expect, onTestFinished }: TestContext, mode: 'stopped' | 'running') {
   const database = await postgres().createDatabase();
   const site = await KeySite.prepare(profilesOnly);
@@ -57,9 +63,7 @@ async function renewAfterRestore({ expect, onTestFinished }: TestContext, mode: 
 
   await absent.machine.stop();
   if (mode === 'stopped') await Promise.all(members.map((member) => member.end('SIGTERM')));
-  await postgres().sql(database.name, 'alter schema slipway_default rename to slipway_replaced');
-  await postgres().restore(database.name, dump, ['--single-transaction']);
-  await postgres().sql(database.name, 'drop schema slipway_replaced cascade');
+  await restoreDump(database.name, dump);
   if (mode === 'stopped') {
     // Discovery would otherwise repeat the absent node's last check-in, which is newer than the dump.
     await site.discovery.end('SIGTERM');
@@ -115,3 +119,24 @@ test.concurrent('nodes renew after a restore, and get other files only from an u
 test.concurrent('nodes renew after a restore under running members', { tags: 'extended' }, (context) =>
   renewAfterRestore(context, 'running'),
 );
+
+test('a node that joined after the dump keeps its files under running members', { tags: 'extended' }, async ({
+  expect,
+  onTestFinished,
+}) => {
+  const database = await postgres().createDatabase();
+  const site = await KeySite.prepare(profilesOnly);
+  onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
+  await Promise.all([startMembers(site, database.url), site.startDiscovery()]);
+  await ProfiledNode.provision(site, 'early.test');
+  const dump = await postgres().dump(database.name);
+  const late = await ProfiledNode.provision(site, 'late.test');
+  await late.edit('older');
+  await restoreDump(database.name, dump);
+
+  await expect
+    .poll(async () => (await site.record(late.identity))?.findings.map(({ code }) => code))
+    .toContain('CONTENT_UNKNOWN');
+  expect(await site.cli('update', '--all', '--yes')).toMatchObject({ code: 1 });
+  expect(late.read('motd')).toBe('first');
+});

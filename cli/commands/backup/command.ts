@@ -1,6 +1,7 @@
 // The `slipway backup` command.
 
 import type { Command } from 'commander';
+import { errorCode, messageOf } from '../../../shared/errors.js';
 import { expandHome } from '../../../shared/files/home.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
@@ -26,6 +27,7 @@ interface Options extends Omit<BackupOptions, 'recipients'>, RecipientOptions {
 
 /** Node secrets can be private keys, and a site can have one for each node. */
 const maxListedKeys = 50;
+const lackOfSpace = ['ENOSPC', 'EDQUOT', 'EFBIG'];
 
 export function defineBackup(backup: Command, terminal: Terminal): void {
   addConnectionOptions(backup, 'provisioner', '30s')
@@ -49,7 +51,11 @@ export function defineBackup(backup: Command, terminal: Terminal): void {
       const file = expandHome(name, terminal.env);
       const written = await withProgress(terminal, (output, progress) =>
         writeBackup(site, file, { ...options, recipients }, output, progress),
-      );
+      ).catch((cause: unknown) => {
+        if (!lackOfSpace.includes(errorCode(cause) ?? '')) throw cause;
+        const message = `cannot write the backup to ${file}: ${messageOf(cause)}. No file was replaced`;
+        throw new CommandError(printable(message), { cause });
+      });
       for (const line of summaryLines(site, written, recipients)) terminal.out(`${printable(line)}\n`);
       if (recipients.length === 0 && file.endsWith('.age'))
         terminal.err(`warning: ${printable(file)} is not encrypted, despite its name; pass --recipient\n`);
