@@ -53,11 +53,11 @@ export async function listOperators(options: ListOptions, terminal: Terminal): P
   const fallbacks = () => (site && isDefaultConnection ? connectionsTo(site.directory, terminal) : []);
   const connections = () => [options, ...fallbacks()];
   const revocations = await readRevocations({ sites: site ? [site.directory] : [], connections }, terminal);
+  const isServed = revocations.callError === undefined;
   for (const { error } of revocations.unchecked) {
-    if (site === undefined) throw error;
+    if (site === undefined && !isServed) throw error;
     warn(`some revocations may be missing: ${messageOf(error)}`);
   }
-  const isServed = revocations.callError === undefined;
   if (!isServed && revocations.unchecked.every(({ source }) => source !== 'store'))
     warn(`some certificates may be missing: ${messageOf(revocations.callError)}`);
   const { listing, live } = isServed ? await askProvisioner(connections(), terminal) : unanswered;

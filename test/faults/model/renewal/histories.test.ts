@@ -16,7 +16,7 @@ const { RENEWAL_SEEDS, RENEWAL_FIRST_SEED = '1' } = process.env;
 const isGate = RENEWAL_SEEDS === undefined;
 
 /** If a change makes these miss a situation, a longer run prints seeds that reach it. */
-const gateSeeds = [2, 14, 15, 16, 21, 25, 28];
+const gateSeeds = [2, 14, 15, 16, 17, 21, 25, 28];
 const extendedSeeds = isGate ? range(1, 28).filter((seed) => !gateSeeds.includes(seed)) : [];
 const seeds = isGate ? gateSeeds : range(Number(RENEWAL_FIRST_SEED), Number(RENEWAL_SEEDS));
 const counts = new SituationCounts();
