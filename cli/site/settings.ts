@@ -64,8 +64,9 @@ export function isPublishing(site: string): boolean {
   return readSettings(site, 'provisioner').get('publish') === 'true';
 }
 
-export function usesNodeKeys(site: string): boolean {
-  return !['off', 'false'].includes(readSettings(site, 'provisioner').get('node_keys') ?? 'off');
+export function usesNodeKeys(site: string, env: NodeJS.ProcessEnv = {}): boolean {
+  const mode = env.SLIPWAY_NODE_KEYS || readSettings(site, 'provisioner').get('node_keys');
+  return !['off', 'false'].includes(mode ?? 'off');
 }
 
 /** Returns true if the settings file itself contains a secret, such as a database password. */

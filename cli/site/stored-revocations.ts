@@ -28,7 +28,7 @@ export interface StoreReading {
 /** Why a store is no evidence until a person has opened it. */
 export const unopenedStores = {
   new: 'it is new and has not been opened, so it may replace a lost one',
-  restored: 'it has been restored and not opened since, so it may lack later revocations',
+  restored: 'it appears to be restored and not yet opened, so it may lack later revocations',
 } as const;
 
 /** @throws if the store is out of this command's reach, damaged or unreadable */
@@ -40,7 +40,7 @@ export async function readStoreDirectly(
   const store = storeOf(site, terminal);
   if (store.url === undefined && layoutOf(site) === 'compose') throw new Error('it is on a Compose volume');
   const revocations = await readStoredRevocations(store);
-  return { revocations, whyIncomplete: whyIncomplete(site, store.dataDir, revocations) };
+  return { revocations, whyIncomplete: whyIncomplete(site, store.dataDir, revocations, terminal.env) };
 }
 
 /** Records that the site's provisioner has answered. It may run on another host, and leave no trace in this directory. */
@@ -52,10 +52,11 @@ function whyIncomplete(
   site: string,
   dataDir: string,
   stored: StoredRevocations | undefined,
+  env: Terminal['env'],
 ): string | undefined {
   if (awaitsRestore(site, stored)) return 'a restore waits for the provisioner to load it';
   if (stored === undefined) return hasNeverRun(site, dataDir) ? undefined : 'it is missing or empty';
-  if (stored.isRestored && usesNodeKeys(site)) return unopenedStores.restored;
+  if (stored.isRestored && usesNodeKeys(site, env)) return unopenedStores.restored;
   const closesEmptyStore = readSettings(site, 'provisioner').get('empty_store') === 'closed';
   return closesEmptyStore && !stored.hasEnrolment ? unopenedStores.new : undefined;
 }

@@ -14,7 +14,8 @@ export function isUnknownContent(match: DeliveryMatch, record: NodeRecord): bool
   const { installed, configurationId, lastDelivered } = match;
   if (installed !== undefined && hasKnownFiles(installed)) return false;
   if (configurationId !== lastDelivered) return false;
-  // A cluster member keeps its records through a failover, so a record can outlast its delivery.
+  // A cluster member keeps its records through a failover, so a record can outlast its delivery. The helper's
+  // content is not in the store, so a failover cannot make it older.
   if (record.revision !== undefined || record.profile !== undefined) return true;
   // Early releases, and sites without profiles and node keys, recorded their runs but stored no deliveries.
   return findRun(record, configurationId)?.outcome !== 'PROVISIONED';

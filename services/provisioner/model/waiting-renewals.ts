@@ -11,8 +11,8 @@ import { hasUnknownContent } from './unknown-content.js';
 type RestoredSite = Pick<RenewalSite, 'isEnrolmentClosed' | 'hasRestoredRevision'>;
 
 /** Returns true if the site may grant the node older names: it is closed, or its revision is older than the node's content. */
-export function holdsRenewals(site: RestoredSite, record: NodeRecord): boolean {
-  return site.isEnrolmentClosed || (site.hasRestoredRevision === true && hasUnknownContent(record));
+export function holdsRenewals(site: RestoredSite, hasNewerContent: boolean): boolean {
+  return site.isEnrolmentClosed || (site.hasRestoredRevision === true && hasNewerContent);
 }
 
 /**
@@ -58,7 +58,7 @@ export function currentWait(
   now: number,
 ): WaitingRenewal | undefined {
   const wait = recordedWait(record, credential);
-  if (wait === undefined || !holdsRenewals(site, record)) return undefined;
+  if (wait === undefined || !holdsRenewals(site, hasUnknownContent(record))) return undefined;
   return isInForce(wait, credential, now) ? wait : undefined;
 }
 

@@ -241,7 +241,7 @@ const table = {
     health: 'WAITING',
     title: 'with a renewal that waits after a restore',
     meaning:
-      "After a restore, a renewal waits because it [could change a usable certificate's names](updates.md#renewals-after-a-restore). Ends when the site is open and has the latest profiles, or when the certificate is replaced, unusable or past three quarters of its lifetime",
+      "After a restore, a renewal waits because it [could change a usable certificate's names](updates.md#renewals-after-a-restore). Ends with the steps that `slipway identity open` prints, or when the certificate is replaced, unusable or past three quarters of its lifetime",
     advice: [
       step('EDIT', 'Repeat the changes that you made since the backup, including those to certificate names'),
       'Then run "slipway identity open"',

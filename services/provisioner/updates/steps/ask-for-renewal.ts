@@ -132,7 +132,7 @@ async function waitsOf(
 }
 
 /**
- * Returns the terms that take the place of a lost delivery. A closed site adds no certificates to them, because the operator
+ * Returns the terms that take the place of a lost delivery. A restored site adds no certificates to them, because the operator
  * may still have to repeat an edit of their names.
  */
 function substituteTerms(

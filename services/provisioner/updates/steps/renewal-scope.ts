@@ -7,6 +7,7 @@ import type { CredentialTerms, Delivery } from '../../model/delivery.js';
 import type { DeliveryMatch } from '../../model/delivery-match.js';
 import { failedOnNode, type RenewalFailure, type WaitingRenewal } from '../../model/node-record.js';
 import { causeOf } from '../../model/renewal-cause.js';
+import { isUnknownContent } from '../../model/unknown-content.js';
 import { holdsRenewals, mayChangeNames, waitFor } from '../../model/waiting-renewals.js';
 import { matchInstalled, type UpdateRun } from './update-run.js';
 
@@ -29,7 +30,7 @@ export async function confirmScope(run: UpdateRun): Promise<Scope> {
   const match = await matchInstalled(run);
   const isEnrolmentClosed = !(await run.isEnrolmentOpen());
   const site = run.renewalSite();
-  const isHeld = holdsRenewals({ ...site, isEnrolmentClosed }, record);
+  const isHeld = holdsRenewals({ ...site, isEnrolmentClosed }, isUnknownContent(match, record));
   const facts = { node: match, site, now: run.clock.now() };
   const selected = match.credentials.filter((each) => requested?.includes(credentialId(each)) ?? true);
   const ids = selected.map(credentialId);
