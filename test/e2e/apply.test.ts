@@ -492,6 +492,8 @@ test('after a restore, an undo does not go back to an old freeze', {
   admin.write({ 'templates/motd': 'bad' });
   const failed = await admin.apply('--match', 'n1.test');
   expect([failed.code, failed.undoChange]).toEqual([1, undefined]);
+  // The node has newer content, so only an update by name tries the bad one.
+  expect(await admin.cli(['update', 'n1.test'])).toMatchObject({ code: 1 });
   expect(await admin.cli(['apply', '--yes', '--undo', failed.change])).toMatchObject({
     code: 1,
     err: expect.stringContaining('no earlier revision in the history is known to have worked'),
