@@ -70,10 +70,11 @@ export async function openStores(config: StoreConfig, context: StoreContext): Pr
       progress,
     ));
   if (restored) context.log.warn({ event: 'store_restored', ...restored }, 'loaded the store from a backup');
-  if (config.siteDirectory !== undefined) await markAsRun(config.siteDirectory);
-  return config.member === undefined
+  const stores = await (member === undefined
     ? openEmbedded(config, context)
-    : openShared(config, config.member, context);
+    : openShared(config, member, context));
+  if (config.siteDirectory !== undefined) await markAsRun(config.siteDirectory);
+  return stores;
 }
 
 async function openEmbedded(config: StoreConfig, context: StoreContext): Promise<Stores> {

@@ -143,8 +143,9 @@ export async function loseAndRestore(site: ProductionSite, loseStore: () => Prom
   await ok('restore', file, site.site, '--force', '--identity', keyFile);
   start();
   await hasProblems(['ENROLMENT_CLOSED']);
+  // The node is stopped, so "apply" would wait for it until the site is open.
+  expect(await ok('identity', 'open')).toMatch(/slipway apply\n.*Not heard from yet/s);
   await apply();
-  await ok('identity', 'open');
   await shows('KEY_MISMATCH', 'identity', 'pending', '--json');
   boot('real', userData);
   await site.renews('real');
