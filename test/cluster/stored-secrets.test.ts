@@ -157,12 +157,12 @@ test('an admin sets, rotates and deletes secrets, which survive a restore and le
   expect(audit.match(/SECRET_DELETED.*by deployer/g)).toHaveLength(2);
 
   await stop();
-  expect(await ok('restore', site.file, site.site, '--force')).toContain('stored secrets');
+  expect(await ok('restore', site.file, site.site, '--force')).toContain('slipway identity open');
   await start();
   expect(outputs.join()).not.toContain('old values');
   await apply('v2');
   expect(outputs.at(-1)).toContain('its secrets can have old values');
-  await ok('identity', 'open');
+  expect(await ok('identity', 'open')).toContain('slipway secret set NAME');
   await hasProblems([]);
   expect(JSON.parse(await admin('secret', 'list', '--json')).secrets).toMatchObject([
     { name: 'own', stored: true, nodes: 2, setBy: 'deployer', problem: '' },
