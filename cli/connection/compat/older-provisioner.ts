@@ -1,4 +1,5 @@
-// Recognises provisioners of older releases. Remove a use when the command stops supporting its release.
+// Recognises provisioners of 0.6.0 or older, which lack features that the command needs. Remove it when the command stops
+// supporting those provisioners.
 
 import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';

@@ -18,7 +18,7 @@ export function normaliseFirmwareUuid(text: string | undefined): string | undefi
   if (match === null) return undefined;
   const [uuid] = match;
   const swapped = [...match.slice(1, 4).map(reverseBytes), match[4]].join('-');
-  const [normalised = uuid] = [uuid, swapped].sort();
+  const normalised = [uuid, swapped].sort()[0] ?? uuid;
   return placeholders.includes(normalised) ? undefined : normalised;
 }
 
