@@ -34,12 +34,12 @@ export function serviceCauses(
     if (cause === undefined) causes.push(causeOf(fault));
     else cause.faults.push(fault);
   }
-  // A provisioner that is not ready usually has a problem that says why.
+  // A provisioner that is not ready usually lists a problem with the reason.
   if (status.ready || causes.some(explainsUnreadiness)) return causes;
   return [causeOf({ kind: 'NOT_READY', subject: 'provisioner', isSevere: true }), ...causes];
 }
 
-/** For these kinds, a component's state says more than the listed problem, and can make it severe. */
+/** For these kinds, a component's state is more detailed than the listed problem, and can make it severe. */
 const detailedKinds: readonly Fault['kind'][] = [
   'MEMBER_DOWN',
   'PROFILES_INVALID',

@@ -29,7 +29,7 @@ export async function whyLeftAlone(
   };
 }
 
-/** Returns why a reprovisioning waits for the node. Unlike an update, it cannot ask the node what it has. */
+/** Returns why a reprovisioning waits for the node. Unlike an update, it cannot read the node's content first. */
 export function whyAwaited(
   site: Site,
   { operation, isNamed }: Rollout,
