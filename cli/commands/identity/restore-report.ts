@@ -56,7 +56,7 @@ function firstSteps({ isPublishing, needsApply }: RestoredSite, command: Command
     'The site may not know an operator who was added since, but that certificate works. Pass its file or key hash instead of NAME. If you have neither, replace the site CA with "slipway ca rotate site".',
   ];
   const effect =
-    'Once the site is open, new machines get the restored secrets and profiles, and renewals can deliver the restored certificate names.';
+    'Once the site is open, new and reprovisioned machines get the restored secrets and profiles, and renewals can deliver the restored certificate names.';
   if (!isPublishing)
     return [...revocations, `${effect} Repeat any later edits of those, and of the settings.`];
   return [

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
 import type { RecordedInstallation } from '../../model/node-record.js';
+import { whyLeftAlone } from './restored-nodes.js';
 
 /** The node `a` has newer content, `b` has not checked in since the restore, and `c` agrees with the store. */
 function restoredSite(): RolloutSite {
@@ -46,3 +47,16 @@ test('a change treats a node without a check-in like any other once the site is 
   const { results } = await site.end(await site.member().start('UPDATE', { change: 'c1' }));
   expect(results).toEqual({ a: newer, b: done, c: done });
 });
+
+test.each([
+  [true, false, 'NOT_SEEN_SINCE_RESTORE'],
+  [true, true, undefined],
+  [false, false, undefined],
+])(
+  'reprovisioning a node that never checks in (restored: %s, named: %s) gives %s',
+  async (isRestored, isNamed, reason) => {
+    const site = { storeId: () => 'log', isStoreRestored: async () => isRestored };
+    const rollout = { operation: 'REPROVISION', isNamed } as never;
+    expect((await whyLeftAlone(site, rollout, { state: 'CONFIRMED' } as never))?.reason).toBe(reason);
+  },
+);

@@ -20,6 +20,12 @@ export async function whyLeftAlone(
   if (record?.state !== 'CONFIRMED' || isNamed) return undefined;
   if (operation !== 'UPDATE' && operation !== 'REPROVISION') return undefined;
   if (hasUnknownContent(record)) return unknownContentFailure(record.identity);
+  // A node that never checks in cannot show that it has newer content.
+  if (operation === 'REPROVISION' && record.installation === undefined && (await site.isStoreRestored()))
+    return {
+      reason: 'NOT_SEEN_SINCE_RESTORE',
+      message: `${notSeen}; reprovision it by its name, or run "slipway identity open" first`,
+    };
   // The change has already waited for the node.
   if (change === undefined || !isNotSeenSinceRestore(record, site.storeId())) return undefined;
   if (!(await site.isStoreRestored())) return undefined;
