@@ -2,21 +2,24 @@
 
 import { randomUUID } from 'node:crypto';
 import { chownSync, constants, type Stats, statSync } from 'node:fs';
-import { type FileHandle, lstat, open, readlink, realpath, rm, stat } from 'node:fs/promises';
+import { type FileHandle, lstat, open, readlink, realpath, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { errorCode, messageOf } from '../../shared/errors.js';
 import { copyMetadata } from '../../shared/files/metadata.js';
 import { withStagedFile } from '../../shared/files/replace-file.js';
 import { CommandError, UsageError } from '../command-error.js';
 
-export interface NewFile {
+export interface NewFile<Text = string> {
   readonly path: string;
-  readonly text: string;
+  readonly text: Text;
   /** Gives a new file mode 0600 instead of 0644. */
   readonly isPrivate: boolean;
   /** Adds an execute bit for each read bit, unless the file has one. */
   readonly isProgram?: boolean;
 }
+
+/** A large text can come in parts, which may be iterated twice. */
+type AnyFile = NewFile<Iterable<string>>;
 
 /**
  * Writes a temporary file, syncs it and renames it, so that readers never see a partial file. A replaced file
@@ -25,7 +28,7 @@ export interface NewFile {
  * @param force allows replacing an existing file
  * @throws CommandError if the file exists and `force` is false, or if the write fails
  */
-export async function writeAtomically(file: NewFile, force: boolean): Promise<void> {
+export async function writeAtomically(file: AnyFile, force: boolean): Promise<void> {
   let claimed = false;
   try {
     if (!force) await claim(file.path);
@@ -61,25 +64,26 @@ async function findTarget(path: string, links = 0): Promise<{ path: string; old:
   throw new Error(`it is a symbolic link that belongs to user ${old.uid}; remove it, or name its target`);
 }
 
-async function replace(file: NewFile, old: Stats | undefined): Promise<void> {
+async function replace(file: AnyFile, old: Stats | undefined): Promise<void> {
   const mode = modeOf(file, old);
   await withStagedFile(file.path, { mode: 0o600, suffix: randomUUID() }, async (staged, commit) => {
     const isCopy = old !== undefined && old.nlink === 1 && (await makeAlike(file.path, old, staged));
     if (isCopy || old === undefined) await staged.chmod(mode);
-    await staged.writeFile(file.text);
+    await writeFile(staged, file.text);
+    const { size } = await staged.stat();
     if (old !== undefined && !isCopy) {
       // This shows that there is room for the content before the existing file is changed.
       await staged.sync();
-      return overwrite(file, old, mode);
+      return overwrite(file, old, { mode, size });
     }
     await commit().catch((error: unknown) => {
       if (old === undefined || errorCode(error) !== 'EBUSY') throw error;
-      return overwrite(file, old, mode);
+      return overwrite(file, old, { mode, size });
     });
   });
 }
 
-function modeOf({ isPrivate, isProgram }: NewFile, old: Stats | undefined): number {
+function modeOf({ isPrivate, isProgram }: AnyFile, old: Stats | undefined): number {
   const kept = old === undefined ? 0o644 : old.mode & 0o7777;
   // A group that is not the default one was chosen for the file, and a service may depend on it.
   if (isPrivate && (kept & 0o007) !== 0)
@@ -101,12 +105,16 @@ async function makeAlike(path: string, old: Stats, to: FileHandle): Promise<bool
 }
 
 /** Writes in place, if a rename cannot keep everything: for a hard link, a bind mount or incomplete metadata. */
-async function overwrite({ path, text }: NewFile, old: Stats, mode: number): Promise<void> {
+async function overwrite(
+  { path, text }: AnyFile,
+  old: Stats,
+  { mode, size }: Pick<Stats, 'mode' | 'size'>,
+): Promise<void> {
   const handle = await open(path, constants.O_WRONLY | constants.O_NOFOLLOW);
   try {
     if (mode !== (old.mode & 0o7777)) await handle.chmod(mode);
-    await handle.writeFile(text);
-    await handle.truncate(Buffer.byteLength(text));
+    await writeFile(handle, text);
+    await handle.truncate(size);
     await handle.sync();
   } finally {
     await handle.close();

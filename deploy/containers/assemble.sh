@@ -12,8 +12,8 @@ entry_points=$(grep -rlE --include='*.js' "^import '[./]+bundles/" dist)
 packages=$(npm query '#lmdb, #lmdb *' | node -p 'JSON.parse(fs.readFileSync(0)).map((each) => each.location).join(" ")')
 
 # shellcheck disable=SC2086 # The paths have no spaces.
-cp --parents -R $entry_points $packages dist/bundles dist/proto dist/cli/ui/assets dist/LICENSE.third-party \
-  package.json LICENSE proto examples/helpers/minimal.sh "$app"
+cp --parents -R $entry_points $packages dist/bundles dist/proto dist/cli/ui/assets dist/cli/commands/user-data/shell \
+  dist/LICENSE.third-party package.json LICENSE proto examples/helpers/minimal.sh "$app"
 cp deploy/containers/health.js deploy/containers/mock-node-health.js "$app"
 install deploy/containers/slipway "$root/usr/local/bin"
 

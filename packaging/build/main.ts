@@ -1,7 +1,7 @@
 // Entry point of `npm run build`: compiles the modules, and bundles the programs and the dashboard into dist/.
 
 import { spawnSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type BundledPackage, bundledPackages, thirdPartyNotices } from './bundled-packages.js';
 import { bundleDashboard } from './dashboard.js';
 import { bundlePrograms } from './programs.js';
@@ -14,6 +14,13 @@ rmSync('dist', { recursive: true, force: true });
 const compiler = spawnSync('tsc', ['-p', 'tsconfig.build.json'], { stdio: 'inherit' });
 if (compiler.error !== undefined) throw compiler.error;
 if (compiler.status !== 0) process.exit(compiler.status ?? 1);
+
+// `slipway user-data` reads these at run time.
+const shellFiles = 'cli/commands/user-data/shell';
+cpSync(shellFiles, `dist/${shellFiles}`, {
+  recursive: true,
+  filter: (path) => !path.endsWith('.shellcheckrc'),
+});
 
 const inputs = await Promise.all([bundlePrograms(), bundleDashboard()]);
 const packages = bundledPackages(inputs.flat());

@@ -54,6 +54,20 @@ test('one line through sshd configures a running server, and a second run change
   expect(await state()).toBe(before);
 });
 
+test('the line starts an agent that was stopped or removed', { tags: 'extended' }, async () => {
+  for (const command of ['systemctl stop slipway-agent', 'apt-get remove -y slipway-agent']) {
+    await web.run(command);
+    expect(await attempt(join), command).toMatch(/were not changed.*is configured.*exit code 0$/s);
+    expect(await web.run('systemctl is-active slipway-agent')).toBe('active');
+  }
+});
+
+test('ssh -tt does not show the token', { tags: 'extended' }, async () => {
+  const output = await attempt(join.replace('| ssh', '| ssh -tt'));
+  expect(output).toMatch(/a terminal would show the token.*exit code 1$/s);
+  expect(output).not.toContain('eyJ');
+});
+
 test('curl and ssh verify the web machine by its certificates', async () => {
   const [curl, ssh = ''] = block('curl').split('\n');
   const strictSsh = ssh.replace('ssh', 'ssh -o StrictHostKeyChecking=yes');

@@ -1,13 +1,14 @@
 // Lints the GitHub workflows, and tests .ci/publish with stand-ins for gh and docker that record their calls.
 
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { projectRoot } from '../../cli/files/project-root.js';
-import { sha256 } from '../../packaging/agent/checksums.js';
+import { sha256, writeChecksums } from '../../packaging/agent/checksums.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
+import { newMachine } from '../support/user-data-machine.js';
 import { run } from '../support/user-shell.js';
-import { lacks } from './agent-build.js';
+import { lacks, smallPackage } from './agent-build.js';
 
 test.skipIf(lacks('actionlint', 'shellcheck'))(
   'the workflows and their scripts pass actionlint and shellcheck',
@@ -25,6 +26,34 @@ test.skipIf(lacks('shellcheck'))('the scripts for containers pass shellcheck', a
   expect(scripts).toContain('deploy/compose/trial/ready');
   expect(await run(projectRoot(), 'shellcheck', ...scripts).catch((error) => error.stdout)).toBe('');
 });
+
+test.skipIf(lacks('shellcheck'))(
+  "the join script's files, and each kind of assembled script, pass shellcheck",
+  async () => {
+    const findings = (...args: string[]) =>
+      run(projectRoot(), 'shellcheck', ...args).catch((error) => `${error}${error.stdout}`);
+    const folder = 'cli/commands/user-data/shell';
+    const files = globSync(`${folder}/*.sh`, { cwd: projectRoot() });
+    expect(files).toContain(`${folder}/common.sh`);
+    expect(await findings(...files)).toBe('');
+
+    const { at, userData } = await newMachine();
+    await smallPackage('deb', '1.2.3', at('release'));
+    await writeChecksums(at('release'));
+    const download = ['--package-url', 'https://files.example.net/a', '--package-sha256', '0'.repeat(64)];
+    for (const flags of [
+      ['--format', 'shell', ...download],
+      ['--wait', ...download],
+      ['--release', at('release')],
+    ]) {
+      writeFileSync(
+        at('script'),
+        (await userData(...flags)).out.replace(/^# The agent package follows.*/ms, ''),
+      );
+      expect(await findings('--include=SC2154', at('script')), flags[0]).toBe('');
+    }
+  },
+);
 
 function repository(heading = '1.2.0') {
   const root = testFolder();

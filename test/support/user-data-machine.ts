@@ -10,7 +10,28 @@ import { parse } from 'yaml';
 import { readOrEmpty } from '../../shared/files/text-file.js';
 import { slipway, testFolder } from './fakes/fake-terminal.js';
 
-const basics = 'cat cut dirname grep gzip head mkdir mktemp mv od rm sha256sum tail tar tr wc'.split(' ');
+const basics =
+  'base64 cat cut dirname grep gzip head mkdir mktemp mv od rm sed sha256sum sort tail tar tr wc'.split(' ');
+
+/** Shell code for the end of a package manager, which enters the packages of an installation into the database. */
+const recordInstallation = `case " $* " in *" -s "* | *" --assumeno "*) ;; *" install "*)
+  for each; do
+    case $each in /*) cat "$each" >"$HOME/installed"; each=slipway-agent ;; esac
+    echo "ii $each" >>"$HOME/database"
+  done
+esac`;
+
+/** The programs that query each manager's database. */
+const queries = {
+  'apt-get': {
+    dpkg: '[ "$1" != --print-architecture ] || echo amd64',
+    'dpkg-deb': 'case $3 in Package) echo slipway-agent ;; *) echo amd64 ;; esac',
+    'dpkg-query': 'cat "$HOME/database"',
+  },
+  dnf: {
+    rpm: 'for last; do :; done; case $1 in -qp) echo slipway-agent ;; -q) grep -qxFe "ii $last" "$HOME/database" ;; esac',
+  },
+};
 
 export function pathOf(program: string): string {
   return execFileSync('sh', ['-c', 'command -v "$1"', 'sh', program], { encoding: 'utf8' }).trim();
@@ -33,6 +54,14 @@ export async function newMachine() {
       mode: 0o755,
     });
   };
+  /** Makes this a Debian or Fedora machine. Its package manager runs the shell code, and keeps a package file in `installed`. */
+  const packageManager = (name: keyof typeof queries, code = '') => {
+    writeFileSync(at('os-release'), `ID=${name === 'dnf' ? 'fedora' : 'debian'}\n`);
+    writeFileSync(at('database'), '');
+    program(name, `${code}\n${recordInstallation}`);
+    for (const [query, answer] of Object.entries(queries[name]))
+      writeFileSync(at(`bin/${query}`), `#!/bin/sh\n${answer}\n`, { mode: 0o755 });
+  };
   for (const name of [...basics, 'curl']) link(name);
   program('systemctl');
   program('uname', 'echo x86_64');
@@ -46,6 +75,8 @@ export async function newMachine() {
     expect(code, err).toBe(0);
     return out
       .replaceAll('/etc/slipway', at('etc'))
+      .replaceAll(':/usr/sbin:/usr/bin:/sbin:/bin', '')
+      .replaceAll('/etc/os-release', at('os-release'))
       .replaceAll('/usr/local', at('local'))
       .replaceAll('/run/systemd/system', at('systemd'))
       .replaceAll('/dev/console', at('console'));
@@ -84,7 +115,7 @@ export async function newMachine() {
     };
   }
   const pipe = (script: string, shell = '/bin/sh') => run(script, shell, true);
-  return { at, link, remove, program, userData, render, run, pipe, boot, bootCloudConfig };
+  return { at, link, remove, program, packageManager, userData, render, run, pipe, boot, bootCloudConfig };
 }
 
 function killGroup({ pid }: ChildProcess): void {

@@ -1,4 +1,4 @@
-// Reads the agent package that a script carries from a release folder.
+// Reads the agent package that a script carries from a release folder, and encodes it.
 
 import { createHash } from 'node:crypto';
 import { existsSync, statSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { readSource } from './package-hash.js';
 export interface CarriedPackage {
   readonly name: PackageName;
   readonly sha256: string;
-  readonly content: Buffer;
+  readonly chunks: readonly Uint8Array[];
 }
 
 export const platforms = [
@@ -27,10 +27,16 @@ export type Platform = (typeof platforms)[number];
 
 export const defaultPlatform: Platform = 'deb-amd64';
 
-/** The script is one string, whose length V8 limits. */
+/** The line between a script's commands and its package. */
+export const packageMarker = '# The agent package follows.';
+
+/** The package stays in memory from its verification until it is written. */
 const maxMebibytes = 256;
 
-export function platformOf({ format, architecture }: PackageName): Platform {
+/** Base64 needs no padding for a multiple of three bytes. */
+const bytesPerLine = 3 * 1024;
+
+function platformOf({ format, architecture }: PackageName): Platform {
   return `${format}-${architecture}`;
 }
 
@@ -53,9 +59,24 @@ export async function readCarriedPackage(folder: string, platform: Platform): Pr
   const below = join(folder, chosen.path);
   const path = existsSync(beside) || !existsSync(below) ? beside : below;
   const chunks: Uint8Array[] = [];
-  await readSource(path, maxMebibytes, (chunk) => chunks.push(chunk));
-  const content = Buffer.concat(chunks);
-  if (createHash('sha256').update(content).digest('hex') !== chosen.sha256)
+  const hash = createHash('sha256');
+  await readSource(path, maxMebibytes, (chunk) => {
+    chunks.push(chunk);
+    hash.update(chunk);
+  });
+  if (hash.digest('hex') !== chosen.sha256)
     throw new CommandError(`${path} does not match its checksum in ${checksumFile}; copy the release again`);
-  return { name: chosen.name, sha256: chosen.sha256, content };
+  return { name: chosen.name, sha256: chosen.sha256, chunks };
+}
+
+/** Yields the lines that follow a script's commands. They are not a here-document, because Bash would read that byte by byte. */
+export function* packageLines({ chunks }: CarriedPackage): Generator<string> {
+  yield `${packageMarker}\n`;
+  let rest: Buffer = Buffer.alloc(0);
+  for (const chunk of chunks) {
+    rest = Buffer.concat([rest, chunk]);
+    for (; rest.length >= bytesPerLine; rest = rest.subarray(bytesPerLine))
+      yield `${rest.toString('base64', 0, bytesPerLine)}\n`;
+  }
+  yield `${rest.toString('base64')}\n`;
 }

@@ -1,15 +1,7 @@
-import { execFile, execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, existsSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -20,6 +12,7 @@ import { readProvisioningToken } from '../../../shared/trust/provisioning-token.
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
 import { LocalIssuer } from '../../../test/support/issuers/local.js';
 import { encodings } from '../../../test/support/text-encodings.js';
+import { newMachine } from '../../../test/support/user-data-machine.js';
 import { saveContext } from '../../connection/context-store.js';
 import { freePorts } from '../../demo/launch/ports.js';
 
@@ -323,46 +316,27 @@ describe.skipIf(spawnSync('ssh-keygen', ['-?']).error)('--ssh-authorized-key (ne
 });
 
 describe('the shell script', () => {
-  /** Runs it below a temporary root, with an apt-get and a systemctl that only record their arguments. */
   async function runScript(path: string, hash: string) {
-    const [site, { url, requests }] = [await newSite(), await startServer()];
-    const etc = join(site.root, 'etc');
-    mkdirSync(join(site.root, 'bin'));
-    for (const name of ['apt-get', 'systemctl'])
-      site.write(`bin/${name}`, `#!/bin/sh\necho ${name} "$@" >>"$HOME/calls"`);
-    site.write('bin/sleep', '#!/bin/sh');
-    const config = site.write(
-      'a.yaml',
-      stringify({ jwt_file: "it's $(a) token", hooks: { check: `'"$a\\n%s` } }),
-    );
-    const flags = [
-      '--install',
-      'nginx',
-      '--agent-config',
-      config,
-      '--package-url',
-      url + path,
-      '--package-sha256',
-      hash,
-    ];
-    const script = (await site.run('--format', 'shell', ...flags)).out
-      .replaceAll('/etc/slipway', etc)
-      .replaceAll('/dev/console', '/dev/null');
-    const env = { HOME: site.root, PATH: `${site.root}/bin:${process.env.PATH}` };
-    const { failed, stderr } = await new Promise<{ failed: boolean; stderr: string }>((resolve) => {
-      execFile(site.write('script', script), { env }, (error, _out, stderr) =>
-        resolve({ failed: error !== null, stderr }),
-      );
-    });
-    const calls = existsSync(join(site.root, 'calls')) ? readFileSync(join(site.root, 'calls'), 'utf8') : '';
-    return { failed, stderr, calls, etc, requests };
+    const [machine, { url, requests }] = [await newMachine(), await startServer()];
+    machine.packageManager('apt-get');
+    const config = machine.at('a.yaml');
+    writeFileSync(config, stringify({ jwt_file: "it's $(a) token", hooks: { check: `'"$a\\n%s` } }));
+    const flags = ['--install', 'nginx', '--agent-config', config, '--package-url', url + path];
+    const { failed, stderr, calls } = await machine.boot([...flags, '--package-sha256', hash]);
+    return {
+      failed,
+      stderr,
+      calls: calls.replace(/^(sleep|uname) .*\n/gm, ''),
+      etc: machine.at('etc'),
+      requests,
+    };
   }
 
   test('installs the packages, writes private files and starts the agent without waiting', async () => {
     const path = "/it's$(id)[1].deb?a=1&b=2";
     const { failed, calls, etc, requests } = await runScript(path, sha256);
     expect({ failed, requests }).toEqual({ failed: false, requests: [path] });
-    expect(calls).toMatch(/install nginx\n.*install \S+\.deb\n.*enable.*\n.*restart --no-block.*\n$/);
+    expect(calls).toMatch(/install nginx\n(.*\n)+.*install \S+\.deb\n.*enable.*\n.*restart --no-block.*\n$/);
     expect(statSync(join(etc, "it's $(a) token")).mode & 0o777).toBe(0o600);
     expect(parse(readFileSync(join(etc, 'agent.yaml'), 'utf8')).hooks).toEqual({ check: `'"$a\\n%s` });
   });

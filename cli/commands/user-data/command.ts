@@ -22,14 +22,11 @@ import { userDataNotice } from '../../options/token.js';
 import type { Terminal } from '../../terminal.js';
 import { agentPackagesOf } from './agent-packages.js';
 import { agentSettings, agentSettingsPath } from './agent-settings.js';
-import { type CarriedPackage, defaultPlatform, readCarriedPackage } from './carried-package.js';
+import { type CarriedPackage, defaultPlatform, packageLines, readCarriedPackage } from './carried-package.js';
 import { addUserDataOptions, type Options } from './options.js';
-import { renderers } from './render.js';
+import { render, type renderers } from './render.js';
 import { readSshKeys } from './ssh-keys.js';
 import { type TokenSource, withTokenSource } from './token-source.js';
-
-/** Amazon EC2's limit, the lowest among the large clouds. */
-const portableBytes = 16 * 1024;
 
 const defaultWaitSeconds = 120;
 
@@ -75,7 +72,7 @@ async function printUserData(options: Options, source: TokenSource, terminal: Te
     { path: agent.config.jwt_file, content: token },
     { path: agentSettingsPath, content: agent.text },
   ];
-  const text = renderers[format]({
+  const { text, isTooLarge } = render(format, {
     files,
     sshKeys,
     packages: options.install ?? [],
@@ -88,7 +85,7 @@ async function printUserData(options: Options, source: TokenSource, terminal: Te
     waitSeconds,
   });
   if (output === '-') terminal.out(text);
-  else await writePrivately(output, text);
+  else await writePrivately(output, withPackage(text, carried));
 
   const { expiresAt, fingerprint, identities = [] } = readProvisioningToken(token);
   const expiry = expiresAt === undefined ? 'with no expiry' : `until ${formatUnixTime(expiresAt)}`;
@@ -109,8 +106,25 @@ async function printUserData(options: Options, source: TokenSource, terminal: Te
     notify(`warning: other machines cannot reach discovery at ${agent.config.discovery.join(', ')}`);
   if (options.ephemeral !== undefined && options.validity === undefined && expiresAt !== undefined)
     notify('warning: the token expires in a day, and then no machine can join or return; pass --validity');
-  if (carried === undefined && waitSeconds === undefined && Buffer.byteLength(text) > portableBytes)
-    notify('warning: the user data exceeds 16 KiB, which some clouds reject');
+  if (isTooLarge) notify('warning: the user data exceeds 16 KiB, which some clouds reject');
+  // This comes last, because the command ends if the reader closes its output meanwhile.
+  if (output === '-' && carried !== undefined) await printPackage(carried, terminal);
+}
+
+async function printPackage(carried: CarriedPackage, terminal: Terminal): Promise<void> {
+  for (const line of packageLines(carried)) {
+    terminal.out(line);
+    await terminal.drained();
+  }
+}
+
+function withPackage(text: string, carried: CarriedPackage | undefined): Iterable<string> {
+  return {
+    *[Symbol.iterator](): Generator<string> {
+      yield text;
+      if (carried !== undefined) yield* packageLines(carried);
+    },
+  };
 }
 
 function waitSecondsOf({ wait, release }: Options): number | undefined {
@@ -167,7 +181,7 @@ function checkOutput(path: string, site: string | undefined): void {
 }
 
 /** A replaced file would keep its group's access, so its mode changes before it receives the token. */
-async function writePrivately(path: string, text: string): Promise<void> {
+async function writePrivately(path: string, text: Iterable<string>): Promise<void> {
   ignoreErrors(() => lstatSync(path).isFile() && chmodSync(path, 0o600));
   await writeAtomically({ path, text, isPrivate: true }, true);
   // The path may be a symbolic link, which is only now known to be safe to follow.

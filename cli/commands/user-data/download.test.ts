@@ -1,6 +1,8 @@
 import { createServer, type RequestListener } from 'node:http';
+import https from 'node:https';
 import { text } from 'node:stream/consumers';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { makeCertificate } from '../../../test/support/certificates.js';
 import { listenAnywhere } from '../../../test/support/e2e/listen.js';
 import { download } from './download.js';
 
@@ -13,6 +15,23 @@ test('follows a redirect', async () => {
   const listener: RequestListener = ({ url }, response) =>
     response.writeHead(url === '/' ? 302 : 200, { location: 'next' }).end(url);
   expect(await downloadFrom(listener)).toBe('/next');
+});
+
+test('follows a redirect from HTTPS only to HTTPS', async () => {
+  const { certificatePem: cert, keyPem: key } = await makeCertificate({ ips: ['127.0.0.1'] });
+  https.globalAgent.options.ca = cert;
+  onTestFinished(() => void delete https.globalAgent.options.ca);
+  const plain = `http://127.0.0.1:${await listenAnywhere(
+    createServer((_request, response) => response.end()),
+    '127.0.0.1',
+  )}`;
+  const locations: Record<string, string> = { '/secure': '/file', '/plain': plain };
+  const server = https.createServer({ cert, key }, ({ url = '' }, response) =>
+    response.writeHead(url in locations ? 302 : 200, { location: locations[url] ?? '' }).end(url),
+  );
+  const origin = `https://127.0.0.1:${await listenAnywhere(server, '127.0.0.1')}`;
+  expect(await text(download(new URL('/secure', origin)))).toBe('/file');
+  await expect(text(download(new URL('/plain', origin)))).rejects.toThrow(`from HTTPS to ${plain}`);
 });
 
 test.each<[string, RequestListener]>([

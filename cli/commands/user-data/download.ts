@@ -36,7 +36,11 @@ async function followRedirects(first: URL, stallMs: number): Promise<IncomingMes
     response.destroy();
     if (!redirectStatuses.includes(statusCode) || headers.location === undefined)
       throw new Error(`the server replied with status ${statusCode}`);
-    url = new URL(headers.location, url);
+    const next = new URL(headers.location, url);
+    // The nodes trust the hashes that this download gives.
+    if (url.protocol === 'https:' && next.protocol !== 'https:')
+      throw new Error(`the server redirected from HTTPS to ${next.origin}, where the file could be forged`);
+    url = next;
   }
   throw new Error(`the server redirected more than ${maxRedirects} times`);
 }

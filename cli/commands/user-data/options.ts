@@ -40,7 +40,8 @@ const notes = `
 The command signs the token itself if it can read the site's signing key. Otherwise, or with --provisioner, it requests
 the token from the provisioner, which needs the admin role.
 
-With --release, the output is a script for "ssh HOST sudo sh". It changes nothing on a node that is already configured.
+With --release, the output is a script for "ssh HOST sudo sh". It upgrades no installed package, and keeps the
+settings of a node that is already configured.
 
 Without --release or --package-url, the image must contain the agent. With --package-url, and without --package-file or
 --package-sha256, this command downloads that file once to get the hashes. With the URL of SHA256SUMS, each node picks the
@@ -98,7 +99,7 @@ export function addUserDataOptions(command: Command): void {
       'authorize the public keys in this file (repeatable)',
       (path: string, before: readonly string[] = []) => [...before, path],
     )
-    .option('--install <PACKAGE>', 'install a package with apt-get or dnf (repeatable)', addPackage)
+    .option('--install <PACKAGE>', 'install a missing package with apt-get or dnf (repeatable)', addPackage)
     .option(
       '--package-url <URL>',
       'where nodes download the agent: its SHA256SUMS, or one .deb, .rpm or .tar.gz',

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
@@ -33,13 +33,12 @@ esac`;
 /** A Debian server whose package manager keeps a copy of the package that it installs. */
 async function newServer() {
   const machine = await newMachine();
-  for (const name of ['sed', 'base64']) machine.link(name);
   mkdirSync(machine.at('systemd'));
   machine.program('id', 'echo 0');
-  for (const name of ['dpkg', 'dpkg-deb']) machine.program(name, 'echo amd64');
-  const keep = `for last; do :; done; echo "skips start: \${SLIPWAY_UPGRADE_VERSION+yes}" >>"$HOME/calls"
-    echo noise; [ ! -f "$last" ] || cat "$last" >"$HOME/installed"`;
-  machine.program('apt-get', keep);
+  machine.packageManager(
+    'apt-get',
+    `echo "skips start: \${SLIPWAY_UPGRADE_VERSION+yes}" >>"$HOME/calls"; echo noise`,
+  );
   machine.program('slipway-agent', agent('provisioning'));
   const release = releaseFolder();
   const script = (...flags: string[]) => machine.render('--release', release, ...flags);
@@ -49,7 +48,7 @@ async function newServer() {
         (name) => existsSync(machine.at(name)) || name.startsWith('tmp'),
       ),
     ).toEqual([]);
-  return { ...machine, keep, release, script, expectUntouched };
+  return { ...machine, release, script, expectUntouched };
 }
 
 describe.each(['/bin/sh', '/bin/bash'])('with %s', (shell) => {
@@ -76,6 +75,7 @@ describe.each(['/bin/sh', '/bin/bash'])('with %s', (shell) => {
     const cuts = [
       250,
       2_000,
+      script.indexOf('\n{\n') + 2_000,
       commandsEnd - 200,
       commandsEnd,
       commandsEnd + 2,
@@ -112,10 +112,18 @@ test.each([
   server.expectUntouched();
 });
 
+test('--output gets the same script, and replaces a longer file that has another link', async () => {
+  const server = await newServer();
+  writeFileSync(server.at('join.sh'), '#'.repeat(1_000_000));
+  linkSync(server.at('join.sh'), server.at('link'));
+  await server.userData('--release', server.release, '--output', server.at('join.sh'));
+  const encoded = readFileSync(server.at('link'), 'utf8').split('\n# The agent package follows.\n')[1] ?? '';
+  expect(encoded.replaceAll('\n', '')).toBe(packages['slipway-agent_1.2.3_amd64.deb'].toString('base64'));
+});
+
 test('--platform selects another package', async () => {
   const server = await newServer();
-  server.remove('apt-get');
-  server.program('dnf', server.keep);
+  server.packageManager('dnf');
   server.program('uname', 'echo aarch64');
   expect((await server.pipe(await server.script())).stderr).toContain('pass --platform rpm-arm64');
   expect(await server.pipe(await server.script('--platform', 'rpm-arm64'))).toMatchObject({ failed: false });
@@ -149,7 +157,8 @@ test.each([
     failed,
     stderr: expect.stringMatching(/already the node web-1.*not changed/),
   });
-  expect(result.calls).not.toMatch(/apt-get|systemctl/);
+  expect(result.calls).not.toMatch(/apt-get|restart/);
+  expect(result.calls.includes('systemctl start')).toBe(!failed);
   expect(files()).toEqual(before);
 });
 
@@ -158,6 +167,7 @@ test('keeps the settings of a node that is configured during the installation', 
   await server.pipe(await server.script());
   rmSync(server.at('calls'));
   rmSync(server.at('installed'));
+  server.packageManager('apt-get');
   server.program(
     'slipway-agent',
     `if [ -e "$HOME/installed" ]; then ${agent('configured')}; else ${agent('provisioning')}; fi`,
@@ -177,9 +187,12 @@ test('--wait without a package also leaves a configured node alone', async () =>
 
 test('installs nothing else if the package has unmet dependencies', async () => {
   const server = await newServer();
-  server.program('apt-get', 'case "$*" in *.deb) echo "packages have unmet dependencies"; exit 100 ;; esac');
+  server.packageManager(
+    'apt-get',
+    'case "$*" in *.deb) echo "packages have unmet dependencies"; exit 100 ;; esac',
+  );
   const result = await server.pipe(await server.script('--install', 'nginx'));
-  expect(result).toMatchObject({ failed: true, stderr: expect.stringContaining('looks permanent') });
+  expect(result).toMatchObject({ failed: true, stderr: expect.stringContaining('unmet dependencies') });
   expect(result.calls).not.toContain('nginx');
   server.expectUntouched();
 });

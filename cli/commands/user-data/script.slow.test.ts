@@ -70,14 +70,16 @@ describe('the choice of a package', () => {
   test.each([
     ['x86_64', 'apt-get', 'slipway-agent_1.2.3_amd64.deb', /apt-get .* install \S+\.deb\n/],
     ['aarch64', 'apt-get dnf', 'slipway-agent_1.2.3_arm64.deb', /apt-get .* install \S+\.deb\n/],
-    ['x86_64', 'dnf', 'slipway-agent-1.2.3-1.x86_64.rpm', /dnf install .*\.rpm\n/],
-    ['aarch64', 'dnf', 'slipway-agent-1.2.3-1.aarch64.rpm', /dnf install .*\.rpm\n/],
+    ['x86_64', 'dnf', 'slipway-agent-1.2.3-1.x86_64.rpm', /dnf install -y \S+\.rpm /],
+    ['aarch64', 'dnf apt-get', 'slipway-agent-1.2.3-1.aarch64.rpm', /dnf install -y \S+\.rpm /],
     ['x86_64', 'pacman', 'slipway-agent-1.2.3-linux-amd64.tar.gz', /^uname -m\nsystemctl/],
-    ['aarch64', 'zypper', 'slipway-agent-1.2.3-linux-arm64.tar.gz', /^uname -m\nsystemctl/],
+    ['aarch64', 'zypper apt-get', 'slipway-agent-1.2.3-linux-arm64.tar.gz', /^uname -m\nsystemctl/],
   ])('on %s with %s is %s', async (architecture, managers, file, call) => {
     const [machine, { base, requests }] = [await newMachine(), await serve(release('1.2.3'))];
     machine.program('uname', `echo ${architecture}`);
+    const [native] = managers.split(' ');
     for (const manager of managers.split(' ')) machine.program(manager);
+    if (native === 'apt-get' || native === 'dnf') machine.packageManager(native);
     const result = await machine.boot(['--package-url', `${base}/SHA256SUMS?sig=1`], '/bin/bash');
     expect(result).toMatchObject({ failed: false, console: noError, calls: expect.stringMatching(started) });
     expect(result.calls).toMatch(call);
@@ -86,9 +88,13 @@ describe('the choice of a package', () => {
   });
 
   test.each([
-    ['riscv64', 'SHA256SUMS', /no agent package fits this riscv64 machine.*aarch64 with dnf/],
-    ['aarch64', 'slipway-agent-1.2.3-linux-amd64.tar.gz', /fits this aarch64 machine.*x86_64 with tar\n/],
-    ['x86_64', 'renamed', /is a \.rpm, and this machine has no dnf/],
+    ['riscv64', 'SHA256SUMS', /no agent package fits .* needs tar for riscv64.*rpm for aarch64/],
+    [
+      'aarch64',
+      'slipway-agent-1.2.3-linux-amd64.tar.gz',
+      /needs tar for aarch64; the user data has: tar for x86_64\n/,
+    ],
+    ['x86_64', 'renamed', /is a \.rpm, and this machine needs a \.tar\.gz/],
   ])('fails on %s with the URL of %s', async (architecture, file, message) => {
     const machine = await newMachine();
     const { base } = await serve({ ...release('1.2.3'), renamed: Buffer.from('edabeedb', 'hex') });
@@ -120,6 +126,19 @@ describe('the choice of a package', () => {
     writeFileSync(at('sums'), Buffer.alloc(2 ** 20 + 1));
     expect(await userData(...flags, '--package-file', at('sums'))).toEqual(refusal(1, 'larger than 1 MiB'));
   });
+
+  test.for(['tar', 'busybox'])(
+    '%s unpacks an archive, and keeps the modes of directories',
+    async (tar, { skip }) => {
+      skip(spawnSync(tar, ['--help']).error !== undefined);
+      const machine = await newMachine();
+      machine.program('tar', `exec ${pathOf(tar)} ${tar === 'tar' ? '' : 'tar'} "$@"`);
+      mkdirSync(machine.at('local/bin'), { mode: 0o711 });
+      expect(await machine.boot((await serve(release('1.2.3'))).flags)).toMatchObject({ failed: false });
+      expect(readdirSync(machine.at('local'), { recursive: true })).toEqual(['bin', 'bin/slipway-agent']);
+      expect(statSync(machine.at('local/bin')).mode & 0o777).toBe(0o711);
+    },
+  );
 
   test('reports an agent that does not run on the machine', async () => {
     const { flags } = await serve({
@@ -285,16 +304,6 @@ describe.each(['curl', 'wget'])('a download with %s', (client) => {
 });
 
 describe('--install', () => {
-  test('finishes an interrupted dpkg', async () => {
-    const machine = await newMachine();
-    machine.program('dpkg');
-    machine.program(
-      'apt-get',
-      `grep -q '^dpkg.*--configure' "$HOME/calls" || { echo 'E: dpkg was interrupted'; exit 100; }`,
-    );
-    expect(await machine.boot(['--install', 'nginx'])).toMatchObject({ failed: false });
-  });
-
   /** Shell code that fails with the message until the script has slept ten times. */
   const failAtFirst = (message: string) =>
     `[ "$(grep -c ^sleep "$HOME/calls")" -ge 10 ] || { echo '${message}'; exit 100; }`;
@@ -307,9 +316,9 @@ describe('--install', () => {
       `case $* in *update) echo 'W: Failed to fetch: Temporary failure resolving'; exit ;; esac
       ${failAtFirst('E: Unable to locate package nginx')}`,
     ],
-  ])('outlasts a passing error of %s (%#)', async (manager, code) => {
+  ] as const)('outlasts a passing error of %s (%#)', async (manager, code) => {
     const machine = await newMachine();
-    machine.program(manager, code);
+    machine.packageManager(manager, code);
     const result = await machine.boot(['--install', 'nginx']);
     expect(result).toMatchObject({ failed: false, calls: expect.stringMatching(started) });
   });
@@ -318,7 +327,7 @@ describe('--install', () => {
     expect(await (await newMachine()).boot(['--install', 'nginx'])).toMatchObject({
       failed: true,
       calls: '',
-      console: 'slipway: cannot install nginx: this machine has neither apt-get nor dnf\n',
+      console: expect.stringMatching(/^slipway: cannot install nginx: .* neither apt-get nor dnf/),
     });
   });
 });
@@ -335,6 +344,32 @@ test("SSH keys are added once, after the cloud's, even if a later step fails", a
   await machine.boot(flags);
   await machine.boot(flags);
   expect(readFileSync(file, 'utf8')).toBe(`ssh-rsa cloud\n${key}\n`);
+});
+
+test.each(['cloud-config', 'shell'])('%s is compressed only if it would exceed 16 KiB', async (format) => {
+  const machine = await newMachine();
+  machine.packageManager('apt-get');
+  const { flags } = await serve(release('1.2.3'));
+  const withHook = async (length: number) => {
+    writeFileSync(machine.at('a.yaml'), `hooks: { check: ${'a'.repeat(length)} }`);
+    return await machine.userData(
+      ...flags,
+      '--install',
+      'nginx',
+      '--format',
+      format,
+      '--agent-config',
+      machine.at('a.yaml'),
+    );
+  };
+  expect((await withHook(1_000)).out).toContain('apt-get');
+  const { out, err } = await withHook(6_000);
+  expect({ isSmall: out.length <= 16 * 1024, isReadable: out.includes('apt-get') }).toEqual({
+    isSmall: true,
+    isReadable: false,
+  });
+  expect(err).not.toContain('16 KiB');
+  expect((await withHook(12_000)).err).toContain('exceeds 16 KiB');
 });
 
 test('a file that cannot be written is reported on the console', async () => {

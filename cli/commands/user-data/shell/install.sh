@@ -1,0 +1,85 @@
+# shellcheck shell=sh
+# Installs packages with the distribution's package manager.
+#
+# Only the package database decides whether an installation has worked. For example, apt-get fails if any package on the
+# machine cannot be configured, even if it has installed the one that was asked for. Messages only decide whether to retry.
+#
+# deb.sh and rpm.sh each provide these functions, with their format as a prefix:
+#   has NAME, has_file FILE  succeed if the package is installed; for a file, in that version or a later one
+#   prepare PACKAGE...       readies the package manager
+#   refresh                  updates the package lists
+#   plan PACKAGE...          prints what an installation would do, and fails if there is no way to do it
+#   install PACKAGE...
+
+# Sets $manager to deb, rpm or nothing. Many distributions offer the others' package managers, so a program's name does
+# not decide. On an unknown distribution, the native database is the one that lists its own program.
+find_manager() {
+  case $(grep -sE '^ID(_LIKE)?=' /etc/os-release) in
+    *debian* | *ubuntu*) manager=deb ;;
+    *fedora* | *rhel* | *suse*) manager=rpm ;;
+    *) if rpm_has rpm; then manager=rpm; elif deb_has dpkg; then manager=deb; else manager=''; fi >/dev/null 2>&1 ;;
+  esac
+  case $manager in deb) has apt-get ;; rpm) has dnf ;; esac || manager=''
+  [ -n "$manager" ] || [ -z "$packages" ] ||
+    fail "cannot install $packages: this machine's packages are managed by neither apt-get nor dnf. Install them yourself, and leave out --install"
+}
+
+log_has() { grep -Eq "$1" "$log"; }
+is_locked() { log_has 'Could not get lock|locked by|transaction lock.*(unavailable|in progress)'; }
+
+is_installed() {
+  for each; do
+    case $each in /*) "${manager}_has_file" "$each" ;; *) "${manager}_has" "$each" ;; esac || return
+  done
+}
+
+# Each stage clears the log, so that only its own messages decide.
+try_install() {
+  is_installed "$@" || "${manager}_prepare" "$@"
+  ! is_locked || return 1
+  for wanted; do
+    shift
+    is_installed "$wanted" || set -- "$@" "$wanted"
+  done
+  [ $# != 0 ] || return 0
+
+  # A machine's package lists are often missing or out of date.
+  : >"$log"
+  if ! "${manager}_plan" "$@"; then
+    ! is_locked || return 1
+    : >"$log"
+    "${manager}_refresh"
+    if ! "${manager}_plan" "$@"; then
+      if is_locked || log_has "$late_source"; then return 1; else return "$fatal"; fi
+    fi
+  fi
+  check_plan "$@" || return "$fatal"
+
+  : >"$log"
+  "${manager}_install" "$@" || other_error=$(tail -n 3 "$log")
+  ! is_installed "$@" || return 0
+  other_error=''
+  ! is_locked || return 1
+  log_has 'Failed to fetch|(Error downloading|Failed to download) packages' || return "$fatal"
+  "${manager}_refresh"
+  if log_has "$late_source"; then return 1; else return "$doubtful"; fi
+}
+
+# install_now WHAT REMEDY PACKAGE...
+install_now() {
+  say "installing $1"
+  failure="cannot install $1" remedy=": the package manager gave the reason above. $2" other_error=''
+  shift 2
+  retry "$failure" try_install "$@"
+  [ -z "$other_error" ] || say "warning: that is installed, but the package manager has also reported:
+$other_error"
+}
+
+install_packages() {
+  missing=''
+  for wanted in $packages; do
+    if is_installed "$wanted" </dev/null; then say "$wanted is already installed"; else missing="$missing $wanted"; fi
+  done
+  # shellcheck disable=SC2086 # Names have no spaces.
+  [ -z "$missing" ] || install_now "${missing# }" 'Correct that or the name in --install, and try again' $missing
+}
