@@ -68,6 +68,12 @@ const consumerLimits = {
 const idleTimeoutMs = 60_000;
 
 /**
+ * Heartbeats find a dead stream, and TCP keepalive finds a dead connection with any other call, such as a health watch. It starts
+ * this long after a heartbeat was due, so that a live stream never carries it.
+ */
+const tcpKeepaliveMarginMs = 15_000;
+
+/**
  * The range of the adaptive limit on node connections that await their first response. High network latency needs
  * a high limit, because a handshake takes three round trips. A busy CPU needs a low one, because handshakes that
  * become ready in the same event-loop iteration delay all other work.
@@ -210,6 +216,7 @@ export class Listeners {
           'grpc.max_concurrent_streams': maxStreamsPerConnection,
           'grpc.max_connection_idle_ms': idleTimeoutMs,
         },
+        tcpKeepaliveMs: this.#config.heartbeat_interval + tcpKeepaliveMarginMs,
         quotas: {
           anonymous: { connections: maxConnections, bytes: maxCallBytes },
           authenticated: streamQuota(this.#config),

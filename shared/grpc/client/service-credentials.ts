@@ -16,6 +16,12 @@ import { PinnedCa, type PinnedCaOptions } from './pinned-ca.js';
 const handshakeTimeoutMs = 10_000;
 
 /**
+ * Longer than the usual heartbeat intervals, so that a node's live stream carries no TCP keepalive. It still finds a
+ * discovery host that has lost power sooner than the missing heartbeats do.
+ */
+const nodeTcpKeepaliveMs = 60_000;
+
+/**
  * Returns mutual TLS credentials. The service's certificate must chain to the site's CA and contain either
  * the URI SAN `slipway:role:ROLE` or the dialled name. Each new connection uses the current TLS files. A
  * connection is closed when the service's certificate expires or its CA is removed.
@@ -84,10 +90,12 @@ export function registryCredentials(
     createSecureContext({ minVersion, ...trustOptions(caPem) }),
   );
   const hasRole = roleCheck('discovery');
-  const handshake = (connection: PendingConnection, socket: Socket, caPem: string) =>
-    verifiedHandshake(connection, socket, contextOf(caPem), clock, (der) => {
+  const handshake = (connection: PendingConnection, socket: Socket, caPem: string) => {
+    socket.setKeepAlive(true, nodeTcpKeepaliveMs);
+    return verifiedHandshake(connection, socket, contextOf(caPem), clock, (der) => {
       if (!hasRole(der)) throw new Error(`the peer's certificate lacks the URI ${roleUri('discovery')}`);
     });
+  };
   if (anchor.kind === 'CA') {
     // Parse it here, because OpenSSL accepts text without a certificate as an empty CA list.
     new X509Certificate(anchor.caPem);

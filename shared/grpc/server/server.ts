@@ -70,6 +70,8 @@ export interface StartServerOptions {
   readonly serving?: boolean;
   /** Overrides for {@link defaultServerOptions}. */
   readonly options?: ServerOptions;
+  /** Replaces the HTTP/2 pings, which also go to busy connections. The kernel probes a connection after this much silence. */
+  readonly tcpKeepaliveMs?: number;
   readonly clock?: Clock;
   /**
    * Limits on connections and on the memory that their calls hold. A connection is anonymous until it presents a
@@ -144,7 +146,7 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
   const reflection = options.reflection === false ? undefined : await import('./reflection.js');
   const listenAt = options.listen === undefined ? undefined : parseHostPort(options.listen);
   const { services, log, clock = systemClock } = options;
-  const { authenticator } = options;
+  const { authenticator, tcpKeepaliveMs } = options;
   const access = new AccessByPath();
   const streams: AuthorisedStreams = new AuthorisedStreams(clock, log, (matches) =>
     injectors.disconnect(matches),
@@ -161,6 +163,7 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
   const limits = new CallLimits(limiter, Number(serverOptions['grpc.max_receive_message_length']), clock);
   const server = new Server({
     ...serverOptions,
+    ...(tcpKeepaliveMs !== undefined && { 'grpc.keepalive_time_ms': -1 }),
     interceptors: [
       limits.interceptor,
       ...(options.options?.interceptors ?? []),
@@ -204,6 +207,7 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
   // Fail at startup on unusable credentials, not on the first connection.
   if (options.credentialsFor === undefined) injectors.prepare(defaultCredentials);
   const admit = (socket: Socket) => {
+    if (tcpKeepaliveMs !== undefined) socket.setKeepAlive(true, tcpKeepaliveMs);
     if (options.intercept?.(socket)) return;
     const credentials = credentialsFor(socket);
     if (credentials === undefined) socket.destroy();
