@@ -28,6 +28,12 @@ export interface Tunnel {
   close(): void;
 }
 
+/**
+ * A node that is silent after a tunnel has opened gets a heartbeat, and then loses its stream. A rollout thereby finds
+ * a dead node absent before its retries run out, whatever the heartbeat interval is. A tick is about a second.
+ */
+const silentTunnelTicks = { heartbeat: 5, abort: 15 } as const;
+
 export class NodeStream {
   readonly link: NodeLink;
   readonly #clock: Clock;
@@ -38,6 +44,8 @@ export class NodeStream {
   #nextHeartbeatAt: number;
   /** Heartbeats sent since the last message. Counting them, not time, tolerates a stall of this process. */
   #unanswered = 0;
+  /** Ticks since the first tunnel that was opened after the last message. Undefined if there is none. */
+  #ticksSinceOpen: number | undefined;
   /** The highest heartbeat number that the node has echoed. */
   #echoed = 0;
 
@@ -56,6 +64,7 @@ export class NodeStream {
   open(peer: TunnelPeer): Tunnel {
     const tunnel = ++this.#lastTunnel;
     this.#tunnels.set(tunnel, peer);
+    this.#ticksSinceOpen ??= 0;
     this.link.sendFrame(frameOf(FrameType.OPEN, { tunnel }));
     peer.send(frameOf(FrameType.OPEN));
     return {
@@ -70,7 +79,7 @@ export class NodeStream {
 
   /** Handles a frame from the node. A node cannot open a tunnel. */
   receive(frame: Frame): void {
-    this.#unanswered = 0;
+    this.#markAlive();
     const peer = this.#tunnels.get(frame.tunnel);
     if (peer === undefined) return;
     if (isRelayed(frame)) {
@@ -88,7 +97,7 @@ export class NodeStream {
   }
 
   receiveEcho(number: number): void {
-    this.#unanswered = 0;
+    this.#markAlive();
     this.#echoed = Math.min(number, this.#lastHeartbeat);
   }
 
@@ -98,6 +107,12 @@ export class NodeStream {
 
   /** Sends a heartbeat if one is due, or aborts a silent stream. Call it about once a second. */
   tick(): void {
+    if (this.#ticksSinceOpen !== undefined) this.#ticksSinceOpen++;
+    if (this.#ticksSinceOpen === silentTunnelTicks.abort) {
+      this.link.abort('the node did not answer heartbeats');
+      return;
+    }
+    if (this.#ticksSinceOpen === silentTunnelTicks.heartbeat) this.ping();
     const now = this.#clock.monotonic();
     if (now < this.#nextHeartbeatAt) return;
     this.#nextHeartbeatAt = now + this.#heartbeatMs;
@@ -110,6 +125,11 @@ export class NodeStream {
     const peers = [...this.#tunnels.values()];
     this.#tunnels.clear();
     for (const peer of peers) peer.close();
+  }
+
+  #markAlive(): void {
+    this.#unanswered = 0;
+    this.#ticksSinceOpen = undefined;
   }
 }
 

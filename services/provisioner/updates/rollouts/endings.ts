@@ -41,7 +41,8 @@ export function classifyRefusal(
 export function endingOf(result: NodeResult): Ending {
   const { reason, message } = result;
   switch (findCause(reason)?.rollout) {
-    // The next probe shows whether the node is absent. Discovery needs up to a minute to notice a dead stream.
+    // The next probe shows whether the node is absent. Discovery ends a dead stream 15 s after the first attempt,
+    // and one of release 0.6.0 within three heartbeat intervals.
     case 'RETRY':
       return { kind: 'RESULT', result, retryDelaysMs: [2_000, 60_000] };
     case 'RETRY_THEN_STOP':
