@@ -95,7 +95,8 @@ export const discoverySchema = z.object({
   heartbeat_interval: duration({ min: '1s', max: '10m' })
     .prefault('15s')
     .describe(
-      'The time between heartbeats on a call-home stream. Keep it below the idle timeout of every proxy.',
+      'The time between heartbeats on a call-home stream. Keep it below the idle timeout of every proxy and NAT. ' +
+        'A longer one saves traffic and CPU, but a dead stream is noticed later. `slipway init` writes `45s` for a new site.',
     ),
   trust_advertised_host: flag()
     .default(false)

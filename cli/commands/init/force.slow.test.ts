@@ -70,6 +70,24 @@ describe('slipway init --force', () => {
     },
   );
 
+  test.each([[], ['--compose'], ['--kubernetes']])(
+    'leaves heartbeat_interval alone, which only the first init writes: %s',
+    async (...flags) => {
+      const site = await newSite(...flags);
+      const interval = () => parse(site.read('discovery.yaml')).heartbeat_interval;
+      expect(interval()).toBe('45s');
+      site.edit('heartbeat_interval: 45s', 'heartbeat_interval: 20s', 'discovery.yaml');
+      await site.force(...flags);
+      expect(interval()).toBe('20s');
+      site.edit('heartbeat_interval: 20s\n', '', 'discovery.yaml');
+      await site.force(...flags);
+      expect(interval()).toBeUndefined();
+      rmSync(site.path('discovery.yaml'));
+      await site.force(...flags);
+      expect(interval()).toBeUndefined();
+    },
+  );
+
   test('reads a file with a byte order mark, CRLF, an alias and a dotted key', async () => {
     const site = await newSite();
     site.edit('interval: 10s', 'interval: &pace 3m\nhold: *pace\nfeatures.upgrades: true');

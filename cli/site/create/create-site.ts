@@ -83,9 +83,9 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   const publish = options.publish || preset.recommended.some(({ setting }) => setting === 'publish');
   const secretsDir = await chooseSecretsDir(directory, layout, publish);
   const network = siteNetwork(host);
-  const plan = { site, layout, runtime, network, preset, secretsDir };
-  const settings = programs.map((program) => buildSettings(program, existing[program], plan));
   const isNew = ![path('signingKey'), ...programs.map(path)].some((each) => existsSync(each));
+  const plan = { site, layout, runtime, network, preset, isNew, secretsDir };
+  const settings = programs.map((program) => buildSettings(program, existing[program], plan));
   const createsDigestKey = needsNewDigestKey(site, resolve(path('digestKey')));
   const seed = (await readIfExists(path('signingKey'))) ?? newKeyPair().seed.reveal();
   const signingKey = parseSiteKey(seed, path('signingKey'));

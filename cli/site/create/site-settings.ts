@@ -25,6 +25,8 @@ export interface SettingsPlan {
   readonly runtime: Runtime;
   readonly network: SiteNetwork;
   readonly preset: Preset;
+  /** True if no node can have enrolled with this site. */
+  readonly isNew: boolean;
   /** Set if the site publishes its profiles. */
   readonly secretsDir: string | undefined;
 }
@@ -110,7 +112,7 @@ function templateOf(program: Program, plan: SettingsPlan, isNewFile: boolean): s
 
 function flatTemplateOf(program: Program, plan: SettingsPlan, isNewFile: boolean): string {
   const { network, preset } = plan;
-  if (program === 'discovery') return discoveryYaml(network, preset.name);
+  if (program === 'discovery') return discoveryYaml(network, preset.name, plan.isNew);
   if (program === 'agent') return agentYaml(network, preset.hasToken);
   const helperDirectory = plan.layout === 'flat' ? plan.site : join(systemDirectory, 'provisioner');
   // An existing file without the setting has its default, and a change could lock its nodes out.

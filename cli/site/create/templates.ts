@@ -7,13 +7,18 @@ import { sitePaths } from '../file-table.js';
 import { ports, type SiteNetwork } from '../network.js';
 
 /** Returns discovery.yaml. */
-export function discoveryYaml(network: SiteNetwork, name?: string): string {
+/** @param isNewSite false if the site may have nodes, whose proxies may need the default heartbeat interval */
+export function discoveryYaml(network: SiteNetwork, name?: string, isNewSite = true): string {
+  const heartbeats = `
+# Keep this below the idle timeout of every proxy, load balancer and NAT between the nodes and discovery.
+heartbeat_interval: 45s
+`;
   return `# Discovery tracks the nodes that are waiting to be provisioned.
 # Relative paths are resolved from this file's directory.
 
 ${siteSetting(name)}listen_nodes: ${address(network.listenHost, ports.reports)}
 listen: ${address(network.listenHost, ports.discovery)}
-${commonSettings('discovery', network)}`;
+${commonSettings('discovery', network)}${isNewSite ? heartbeats : ''}`;
 }
 
 /** The provisioner's settings that differ between sites. An undefined one is left out. */
