@@ -70,7 +70,7 @@ test('reports all invalid arguments together', () => {
       '--tls maybe: expected required or insecure',
       '--sizes 1,x: expected comma-separated numbers from 1 to 200000',
       '--nodes 0: expected a whole number from 1 to 200000',
-      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, dashboard, cluster, scale, site, cost, fleet, startup',
+      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, dashboard, cluster, scale, site, cost, fleet, startup, agent, streams',
       '--within soon: expected a duration such as 1s',
     ].join('\n'),
   );
@@ -139,4 +139,12 @@ test('cost defaults to a small fleet, and --against needs a built checkout', () 
   expect(() => parseBenchOptions(['cost', '--against', 'docs'])).toThrow(
     '--against docs: expected a checkout',
   );
+});
+
+test('agent and streams measure for whole heartbeat intervals, and only agent includes check-ins', () => {
+  expect(parseBenchOptions(['agent'])).toMatchObject({ steadyMs: 900_000, fleet: { paceMs: 300_000 } });
+  expect(parseBenchOptions(['streams'])).toMatchObject({
+    steadyMs: 90_000,
+    fleet: { nodes: 2_000, paceMs: 3_600_000 },
+  });
 });

@@ -25,6 +25,8 @@ export const benchmarkNames = [
   'cost',
   'fleet',
   'startup',
+  'agent',
+  'streams',
 ] as const;
 
 export type BenchmarkName = (typeof benchmarkNames)[number];
@@ -52,15 +54,15 @@ export interface BenchOptions {
   readonly personas: string | undefined;
   /** For provision --call-home: the flags that make the swarm call home. */
   readonly callHome?: readonly string[];
-  /** For site and fleet: the number of processes that share the nodes. Default 1. */
+  /** For site, fleet and streams: the number of processes that share the nodes. Default 1. */
   readonly simulators?: number;
   /** For site: the directory that receives the services' CPU profiles. */
   readonly profileDirectory?: string;
   /** For scale: the size of the cluster. If undefined, the site has the embedded store. */
   readonly members?: number;
-  /** For site, cost, fleet, scale and startup: the absolute path of another built checkout to compare with. */
+  /** The absolute path of another built checkout to compare with. */
   readonly against?: string;
-  /** For site and cost: configured nodes do not keep their streams open. */
+  /** For site, cost and streams: configured nodes do not keep their streams open. */
   readonly withoutStreams?: boolean;
   /** For site: the site enrols no node. */
   readonly withoutKeys?: boolean;
@@ -103,12 +105,14 @@ Benchmarks:
   cost         Count the whole work of a provisioning, an update and a renewal on such a site
   fleet        Provision such a site, then measure it at rest, across restarts, in a plan and in renewals
   startup      Measure the CPU of each service until it is ready, and of slipway status
+  agent        Measure the private memory and the daily traffic of an idle packaged agent
+  streams      Measure discovery's CPU for each 1000 configured nodes that hold a stream
 
 Options:
-  --nodes N             Number of nodes (default: 3000; for cost: 100)
+  --nodes N             Number of nodes (default: 3000; for cost: 100; for streams: 2000)
   --within DURATION     Time window in which all nodes start (default: 1s). For growth, the window of the
                         largest fleet (default: 1m); smaller fleets start at the same rate.
-                        The default is 40ms per node for site, and 100ms per node for cost
+                        The default is 40ms per node for site and streams, and 100ms per node for cost
   --workers N           Number of nodes provisioned concurrently (default: 64)
   --helper KIND         ${helperKinds.join(', ')}
                         (default: exec-sh; for growth: persistent-python)
@@ -119,20 +123,22 @@ Options:
   --call-home           provision: compare nodes that call home with nodes that are dialled; skips bare
   --streams-per-connection N
                         With --call-home: nodes per connection to discovery; a real node has its own (default: 50)
-  --simulators N        site, fleet: processes that share the nodes; for fleet, each 2000 nodes (default: 1)
+  --simulators N        site, fleet, streams: processes that share the nodes; for fleet, each 2000 nodes (default: 1)
   --profile DIR         site: write the services' CPU profiles to DIR, and print their top five entries
   --members N           scale: run N provisioners with PostgreSQL (default: one, with the embedded store)
-  --against DIR         site, cost, fleet, scale, startup: also measure the built checkout in DIR, of 0.3.0 or later
-                        (for scale: 0.5.0 or later)
-  --without-streams     site, cost: configured nodes do not ask to keep their streams open; site skips the floor
+  --against DIR         site, cost, fleet, scale, startup, agent, streams: also measure the built checkout in DIR,
+                        of 0.3.0 or later (for scale: 0.5.0 or later; for agent and streams: 0.6.0 or later)
+  --without-streams     site, cost, streams: configured nodes do not ask to keep their streams open;
+                        site skips the floor
   --without-keys        site: set node_keys to off, so that no node is enrolled; skips the floor
   --rounds N            Measurements per side; the median is reported (default: 3)
   --outage DURATION     overload: duration of each service's outage (default: 30s)
-  --steady DURATION     overload, fleet: duration of the steady phase (default: 30s)
+  --steady DURATION     overload, fleet: duration of the steady phase (default: 30s).
+                        agent, streams: duration of a measurement (default: 15m for agent, 90s for streams)
   --rest DURATION       growth: idle time after the last hold before memory is read again (default: 2m)
   --long-rest DURATION  growth: longer idle time for one more reading of the last fleet (default: none)
   --pace DURATION       growth: report_interval; a lease lasts three times as long (default: 1h).
-                        fleet: the time between a node's check-ins (default: 5m)
+                        fleet, agent, streams: the time between a node's check-ins (default: 5m; for streams: 1h)
   --warm N              growth: nodes provisioned before each fleet to warm up the JIT compiler (default: none)
   --sizes LIST          watch, subscribers, registry, growth, scale, dashboard:
                         comma-separated numbers of nodes or subscribers
@@ -146,7 +152,14 @@ const smallFleet = { within: '1s', helper: 'exec-sh' } as const;
 const largeFleet = { within: '1m', helper: 'persistent-python' } as const;
 
 /** Slow enough for two cores. Both sides of `site` then take equally long, and so receive as many reports. */
-const msPerNode: Partial<Record<BenchmarkName, number>> = { site: 40, cost: 100 };
+const msPerNode: Partial<Record<BenchmarkName, number>> = { site: 40, cost: 100, streams: 40 };
+
+const defaultNodes: Partial<Record<BenchmarkName, number>> = { cost: 100, streams: 2_000 };
+
+/** Multiples of the heartbeat interval, and for `agent` also of the check-in interval. */
+const defaultSteady: Partial<Record<BenchmarkName, string>> = { agent: '15m', streams: '90s' };
+
+const benchmarksWithInitSettings: readonly BenchmarkName[] = ['site', 'cost', 'fleet', 'agent', 'streams'];
 
 /**
  * Parses the arguments that follow the program name.
@@ -209,13 +222,13 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     problems.push('--streams-per-connection: needs --call-home');
   const hasOwnSettings =
     values.helper ?? values.workers ?? (values.tls !== 'required' || features.length > 0);
-  if ((measure === 'site' || measure === 'cost' || measure === 'fleet') && hasOwnSettings)
+  if (measure !== undefined && benchmarksWithInitSettings.includes(measure) && hasOwnSettings)
     problems.push(`--helper, --workers, --tls, --features: ${measure} uses the settings from slipway init`);
   if (values.against !== undefined && !existsSync(resolve(values.against, 'dist/cli/main.js')))
     problems.push(`--against ${values.against}: expected a checkout in which "npm run build" has run`);
   if (values.against !== undefined && values.profile !== undefined)
     problems.push('--against: cannot be combined with --profile');
-  const nodes = number('nodes', 200_000, measure === 'cost' ? 100 : 3_000);
+  const nodes = number('nodes', 200_000, (measure && defaultNodes[measure]) ?? 3_000);
   const startMs = measure && msPerNode[measure];
   const defaults = measure === 'growth' ? largeFleet : smallFleet;
   const helper = helperKinds.find((kind) => kind === (values.helper ?? defaults.helper));
@@ -224,7 +237,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     fleet: {
       nodes,
       withinMs: duration('within', startMs ? `${startMs * nodes}ms` : defaults.within),
-      paceMs: duration('pace', measure === 'fleet' ? '5m' : '1h'),
+      paceMs: duration('pace', measure === 'fleet' || measure === 'agent' ? '5m' : '1h'),
       workers: number('workers', 10_000, 64),
       helper: required(`--helper ${values.helper}`, helper, `one of ${helperKinds.join(', ')}`, 'exec-sh'),
       tls: values.tls === 'required',
@@ -248,7 +261,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     ...(values['without-keys'] && { withoutKeys: true }),
     rounds: number('rounds', 100, 3),
     outageMs: duration('outage'),
-    steadyMs: duration('steady'),
+    steadyMs: duration('steady', measure && defaultSteady[measure]),
     restMs: duration('rest', '2m'),
     longRestMs: duration('long-rest', '0s'),
     warmNodes: number('warm', 50_000, 0),
@@ -264,22 +277,44 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 
 /** Flags that apply only to some benchmarks. The other benchmarks reject them instead of ignoring them. */
 const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
-  nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload', 'cluster', 'site', 'cost', 'fleet'],
-  rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers', 'cluster', 'site', 'cost', 'startup'],
+  nodes: [
+    'bare',
+    'provision',
+    'watch',
+    'subscribers',
+    'overload',
+    'cluster',
+    'site',
+    'cost',
+    'fleet',
+    'streams',
+  ],
+  rounds: [
+    'bare',
+    'provision',
+    'helper',
+    'watch',
+    'subscribers',
+    'cluster',
+    'site',
+    'cost',
+    'startup',
+    'streams',
+  ],
   sizes: ['watch', 'subscribers', 'registry', 'growth', 'scale', 'dashboard'],
   outage: ['overload'],
-  steady: ['overload', 'fleet'],
-  pace: ['growth', 'fleet'],
+  steady: ['overload', 'fleet', 'agent', 'streams'],
+  pace: ['growth', 'fleet', 'agent', 'streams'],
   rest: ['growth'],
   'long-rest': ['growth'],
   warm: ['growth'],
   personas: ['provision'],
   'call-home': ['provision'],
-  simulators: ['site', 'fleet'],
+  simulators: ['site', 'fleet', 'streams'],
   profile: ['site'],
   members: ['scale'],
-  against: ['site', 'cost', 'fleet', 'scale', 'startup'],
-  'without-streams': ['site', 'cost'],
+  against: ['site', 'cost', 'fleet', 'scale', 'startup', 'agent', 'streams'],
+  'without-streams': ['site', 'cost', 'streams'],
   'without-keys': ['site'],
 };
 

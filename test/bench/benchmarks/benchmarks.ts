@@ -7,7 +7,9 @@ import { measureCluster } from './cluster.js';
 import { measureCost } from './cost.js';
 import { measureDashboard } from './dashboard.js';
 import { measureGrowth } from './growth.js';
+import { measureHeldStreams } from './held-streams.js';
 import { measureHelper } from './helper.js';
+import { measureIdleAgent } from './idle-agent.js';
 import { measureOverload } from './overload.js';
 import { measureProvision } from './provision.js';
 import { measureFleet } from './provisioned-fleet.js';
@@ -46,4 +48,6 @@ export const benchmarks: Readonly<Record<BenchmarkName, Benchmark>> = {
   cost: measureCost,
   fleet: measureFleet,
   startup: measureStartup,
+  agent: measureIdleAgent,
+  streams: measureHeldStreams,
 };

@@ -79,6 +79,11 @@ export class AnonMemoryPeaks implements Disposable {
   }
 }
 
+/** Returns the private memory of a process, including the part that is swapped out. */
+export function privateMiB(pid: number): number {
+  return mibOf([pid], 'RssAnon') + mibOf([pid], 'VmSwap');
+}
+
 /** Returns how long a process's main thread has run or waited for a core, in milliseconds. */
 export function runnableMs(pid: number): number {
   const [runningNs = 0, waitingNs = 0] = read(`/proc/${pid}/schedstat`).split(' ').map(Number);
@@ -123,7 +128,7 @@ function ticksOf(pid: number): number {
   return fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0);
 }
 
-function mibOf(pids: readonly number[], field: 'VmHWM' | 'VmRSS' | 'RssAnon'): number {
+function mibOf(pids: readonly number[], field: 'VmHWM' | 'VmRSS' | 'RssAnon' | 'VmSwap'): number {
   const pattern = new RegExp(`${field}:\\s+(\\d+)`);
   return pids.reduce(
     (sum, pid) => sum + Number(pattern.exec(read(`/proc/${pid}/status`))?.[1] ?? 0) / 1024,
