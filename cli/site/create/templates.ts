@@ -6,8 +6,11 @@ import { quoteWord } from '../../../shared/process/shell-words.js';
 import { sitePaths } from '../file-table.js';
 import { ports, type SiteNetwork } from '../network.js';
 
-/** Returns discovery.yaml. */
-/** @param isNewSite false if the site may have nodes, whose proxies may need the default heartbeat interval */
+/**
+ * Returns discovery.yaml.
+ *
+ * @param isNewSite false if the site may have nodes, whose proxies may need the default heartbeat interval
+ */
 export function discoveryYaml(network: SiteNetwork, name?: string, isNewSite = true): string {
   const heartbeats = `
 # Keep this below the idle timeout of every proxy, load balancer and NAT between the nodes and discovery.
