@@ -2,7 +2,7 @@
 
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { Contexts } from '../../client/contexts.js';
 import { parseAddresses } from '../../client/settings.js';
 import { ignoreErrors } from '../../shared/errors.js';

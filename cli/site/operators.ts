@@ -3,7 +3,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { readConfigFile } from '../../shared/config/config-file.js';
 import { ignoreErrors } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';

@@ -2,7 +2,7 @@
 
 import { dirname, isAbsolute, join, relative } from 'node:path';
 import { type Document, isScalar, parseDocument } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { discoverySchema } from '../../services/discovery/config.js';
 import { provisionerSchema } from '../../services/provisioner/config.js';
 import { path } from '../../shared/config/fields.js';

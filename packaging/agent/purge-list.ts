@@ -2,7 +2,7 @@
 
 import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { stateEntries } from '../../services/agent/offline/state.js';
 import { manifestPath, settingsFile } from '../../shared/agent/state/layout.js';
 import { decodeManifest } from '../../shared/agent/state/manifest.js';

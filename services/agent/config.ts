@@ -1,6 +1,6 @@
 // Defines the agent's settings and their defaults.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseProxyUrl } from '../../shared/agent/call-home/connect-proxy.js';
 import { identityField, labelsField } from '../../shared/agent/fields.js';
 import {

@@ -1,6 +1,6 @@
 // Discovery's configuration schema and defaults.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   commonFields,
   insecureWarnings,

@@ -1,6 +1,6 @@
 // Defines the schemas of a node's name and labels, for the settings of both agents.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { expectedButGot } from '../config/describe.js';
 import { text } from '../config/fields.js';
 import { parseIdentity } from '../model/identity.js';

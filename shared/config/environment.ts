@@ -1,7 +1,7 @@
 // Overrides file settings with environment variables. A variable's name is SLIPWAY_ followed by the setting's
 // path in upper case, with `_` as the separator.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { isMap } from './freeze.js';
 import { nearest } from './nearest.js';
 import { coreOf, type Setting } from './schema.js';

@@ -1,7 +1,7 @@
 // Warns about secrets in a configuration file that every local user can read.
 
 import { statSync } from 'node:fs';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ConfigFile } from './config-file.js';
 import { isMap } from './freeze.js';
 import { coreOf } from './schema.js';

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { AddressError, parseHostPort } from '../net/addresses.js';
 import { parseCidr } from '../net/dial-policy.js';
 import { defaultPorts, tryNormaliseAddress, withoutPrefixLength } from '../net/typed-address.js';

@@ -1,6 +1,6 @@
 // Converts zod issues to configuration problems, and provides default messages for plain zod types.
 
-import type { z } from 'zod';
+import type * as z from 'zod';
 import type { Problem } from '../config-error.js';
 import { expectedButGot } from './describe.js';
 import { suggestion } from './nearest.js';

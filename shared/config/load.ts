@@ -1,7 +1,7 @@
 // Loads a service's configuration: reads the file, applies environment overrides and validates the result.
 // All problems are reported together, and no setting is ignored silently.
 
-import type { z } from 'zod';
+import type * as z from 'zod';
 import type { Problem } from '../config-error.js';
 import { expandHome } from '../files/home.js';
 import { type ConfigFile, type FileChoice, readConfigFile } from './config-file.js';

@@ -3,7 +3,7 @@
 
 import { existsSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { expandHome } from '../files/home.js';
 import { isMap } from './freeze.js';
 import { coreOf, fieldOf } from './schema.js';

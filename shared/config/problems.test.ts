@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ConfigFiles, loadSample, minimalConfig, problemsOf } from '../../test/support/sample-config.js';
 import { ConfigError } from '../config-error.js';
 import { loadConfig } from './load.js';

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ConfigFiles, problemsOf } from '../../test/support/sample-config.js';
 import { duration, wholeNumber } from './fields.js';
 import { loadConfig } from './load.js';

@@ -1,6 +1,6 @@
 // Validation rules that span several settings, such as one timeout having to exceed another.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { dotted } from './issues.js';
 
 /**

@@ -1,7 +1,7 @@
 // Lists the settings in a zod schema. Environment variables, suggestions and path resolution are derived from
 // this list.
 
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** A leaf setting, as opposed to a map of settings. */
 export interface Setting {

@@ -1,6 +1,6 @@
 // Defines the schema for a service's `tls` settings.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf } from '../errors.js';
 import { areValidGroups, groupNames } from '../tls/groups.js';
 import { checkRolePattern, defaultRolePatterns, type Role } from '../tls/roles.js';

@@ -1,7 +1,7 @@
 // Warns about values that are valid but probably do not mean what their author intended. The warnings never
 // quote a value, which may be a secret, unless it is a duration or a path.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { monthWarning } from './durations.js';
 import { variableOf } from './environment.js';
 import { isMap } from './freeze.js';

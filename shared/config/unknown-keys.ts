@@ -1,6 +1,6 @@
 // Reports unknown keys in a configuration file. They are usually typos that would otherwise be ignored.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Problem } from '../config-error.js';
 import { isMap } from './freeze.js';
 import { nearest } from './nearest.js';

@@ -1,6 +1,6 @@
 // Defines the activation failure that a node reports and that discovery passes on to the provisioner.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { RunId } from './identity.js';
 
 export const activationCauses = [

@@ -2,7 +2,7 @@
 // installation.proto documents the properties. Records keep them whole, so their names are a stored format.
 
 import { posix } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const attributeNames = ['mode', 'owner', 'group'] as const;
 

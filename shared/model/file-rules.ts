@@ -2,7 +2,7 @@
 // Deliveries and records keep them whole, so property names are a stored format.
 
 import { hash } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const text = z.string().regex(/^\P{Cc}*$/u);
 const texts = z.array(text);

@@ -23,7 +23,7 @@ const source = (file: string) => new URL(file, import.meta.url).href;
 
 /** A minimal service with the common settings and a monitor port. */
 const service = `
-  import { z } from 'zod';
+  import * as z from 'zod';
   import { commonFields, insecureWarnings } from '${source('../config/common.ts')}';
   import { loadConfig } from '${source('../config/load.ts')}';
   import { Metrics } from '${source('../telemetry/metrics.ts')}';

@@ -2,7 +2,7 @@
 // the key of a CA that they trust already.
 
 import { type KeyObject, sign, verify, X509Certificate } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf } from '../errors.js';
 import { keySha256 } from './ca-pin.js';
 

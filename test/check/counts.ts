@@ -1,7 +1,7 @@
 // Reads test counts and failures from vitest's JSON report.
 
 import { readFileSync } from 'node:fs';
-import { z } from 'zod';
+import * as z from 'zod';
 
 export interface Counts {
   readonly passed: number;

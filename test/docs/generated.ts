@@ -3,7 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { profilesSchema } from '../../services/provisioner/content/profiles/schema.js';
 import { commandRegions } from './commands.js';

@@ -2,7 +2,7 @@
 // computed, the field states it with `.meta({ description, defaultText })`.
 
 import { stringify } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { coreOf, type Setting, settingsOf } from '../../shared/config/schema.js';
 
 /** The cells are Markdown, except for the path. */

@@ -1,6 +1,6 @@
 // Reads the result of each matrix cell from vitest's JSON report, and formats the results as a table.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { cellName, type FaultName, type FaultStep, faults, steps } from './table.js';
 
 /** A skipped test counts as `missing`. */

@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import { interpretHelperResult } from '../../services/provisioner/content/helper/interpret-result.js';
 import { CoprocessPool } from '../../services/provisioner/content/helper/spawner/persistent/pool.js';
 import { PipePool } from '../../services/provisioner/content/helper/spawner/pipes.js';

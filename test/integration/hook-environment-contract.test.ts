@@ -1,7 +1,7 @@
 // The agent cannot import the services' settings, so this test compares its list of secrets with their schemas.
 
 import { expect, test } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import { agentSchema } from '../../services/agent/config.js';
 import { hookEnvironment } from '../../services/agent/platform/hook-environment.js';
 import { discoverySchema } from '../../services/discovery/config.js';

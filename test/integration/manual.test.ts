@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 import { describe, expect, test } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import { callHomeMetrics } from '../../services/discovery/call-home/metrics.js';
 import { discoveryMetrics, registerExpiryMetric } from '../../services/discovery/metrics.js';
 import { usage } from '../../services/mock-node/flags.js';

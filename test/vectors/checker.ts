@@ -1,7 +1,7 @@
 // Builds checkers, which validate the cases in a vector file against a schema and run each one.
 
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
+import * as z from 'zod';
 
 export type Verdict =
   /** `note` names a part of the case that was not checked. Cases with identical notes are counted together. */

@@ -3,7 +3,7 @@
 import { pipeline } from 'node:stream';
 import { createGzip } from 'node:zlib';
 import { Header, type HeaderData, Pax } from 'tar';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ReportBytes } from '../../../services/provisioner/offline/restore.js';
 import { tryParseJson } from '../../../shared/json.js';
 import type { Spooled } from '../../files/spool.js';

@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { UsageError } from '../../command-error.js';

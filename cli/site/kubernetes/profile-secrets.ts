@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { readConfigFile } from '../../../shared/config/config-file.js';
 import { isWithin } from '../../../shared/model/file-rules.js';
 import { CommandError } from '../../command-error.js';

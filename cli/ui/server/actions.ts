@@ -1,6 +1,6 @@
 // Validates and performs the dashboard's actions. The provisioner decides whether the caller may.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { obstacleWarning } from '../../connection/obstacle.js';
 import { provisionLine, reprovisionLine } from '../../presentation/hosts/control.js';
 import { summariseLines } from '../../presentation/text/multiline.js';

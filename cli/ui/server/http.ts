@@ -1,7 +1,7 @@
 // Writes the dashboard's HTTP responses, reads request bodies, and maps errors to statuses.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { z } from 'zod';
+import * as z from 'zod';
 import { CommandError, type ExitCode, exitCodes } from '../../command-error.js';
 import { isUnimplemented } from '../../connection/extra.js';
 

@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import { z } from 'zod';
+import * as z from 'zod';
 import { type AssessmentWait, whenAssessed } from '../../../client/assessment.js';
 import { pageSize, pagesOf } from '../../../client/pages.js';
 import type { Clock } from '../../../shared/async/clock.js';

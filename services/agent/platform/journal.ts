@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { serviceHooks } from '../../../shared/agent/services/change.js';
 import { outcomes } from '../../../shared/agent/services/step.js';
 import { type ManagedServices, storedSettingsSchema } from '../../../shared/agent/state/managed-settings.js';

@@ -1,7 +1,7 @@
 // Decodes and validates node reports.
 
 import { hash } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   NodeReport,
   type ReportRequest,

@@ -1,6 +1,6 @@
 // Parses the files of --nodes-file, which lists each node with its labels, and of --facts-file.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { identityField, labelsField } from '../../../shared/agent/fields.js';
 import { architectures } from '../../../shared/agent/state/managed-settings.js';
 import { isMap } from '../../../shared/config/freeze.js';

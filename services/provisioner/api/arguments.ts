@@ -1,6 +1,6 @@
 // Validates requests against a schema and reports every invalid field. Defines the arguments that RPCs share.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { invalidRequest } from '../../../shared/grpc/errors.js';
 import { decodePageToken, pageSizeOf, pageSizeProblem } from '../../../shared/grpc/pages.js';
 import { type Identity, parseIdentity } from '../../../shared/model/identity.js';

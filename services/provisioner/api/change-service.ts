@@ -1,6 +1,6 @@
 // Implements slipway.provisioner.v1.ChangeService.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   ChangeOptions,
   type ChangeServiceServer,

@@ -1,6 +1,6 @@
 // Schemas for the position and filter arguments of the event service.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { parseIdentity, parseRunId } from '../../../shared/model/identity.js';

@@ -1,7 +1,7 @@
 // Implements ForgetMember.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ForgetMemberResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';

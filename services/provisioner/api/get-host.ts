@@ -1,7 +1,7 @@
 // GetHost handler: returns one host with its runs and waits.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import { type Clock, systemClock } from '../../../shared/async/clock.js';
 import type { Binding as WireBinding } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
 import type {

@@ -1,7 +1,7 @@
 // Implements slipway.provisioner.v1.IdentityService.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf } from '../../../shared/errors.js';
 import {
   BindingState,

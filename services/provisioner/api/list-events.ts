@@ -2,7 +2,7 @@
 // so a token from a replaced log is rejected.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { ListEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';

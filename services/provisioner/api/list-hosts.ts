@@ -1,7 +1,7 @@
 // ListHosts handler: pages through hosts in identity order. The page token contains the last identity
 // returned, so it stays valid when hosts are added or released.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { HostState as WireState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import {
   type ListHostsRequest,

@@ -1,6 +1,6 @@
 // Handlers for the operator's commands for one node: provision, reprovision, restart, shutdown, release and hook output.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { type Clock, raceAbort } from '../../../shared/async/clock.js';
 import type {
   CancelUpdateRequest,

@@ -1,7 +1,7 @@
 // Validates the node filter of every list, count and plan, and converts the failures of a selection to gRPC statuses.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import { suggestion } from '../../../shared/config/nearest.js';
 import { messageOf } from '../../../shared/errors.js';
 import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';

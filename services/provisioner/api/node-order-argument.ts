@@ -1,6 +1,6 @@
 // Parses the order of ListNodeRecords, and encodes and decodes the page tokens of a sorted list.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { type ListNodeRecordsRequest, NodeOrder } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { invalidField } from '../../../shared/grpc/errors.js';
 import { decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';

@@ -1,6 +1,6 @@
 // ListNodeRecords, GetFleetTotals and GetFleetHealth handlers.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../shared/async/clock.js';
 import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
 import {

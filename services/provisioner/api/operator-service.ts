@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   type ListOperatorsResponse,
   type OperatorServiceServer,

@@ -1,7 +1,7 @@
 // Implements slipway.provisioner.v1.PlanService.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   type PlanNodesRequest,
   type PlanNodesResponse,

@@ -1,7 +1,7 @@
 // ListProfileInputs handler: returns the part of each node's stored input that profiles read.
 
 import { setImmediate } from 'node:timers/promises';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../shared/async/clock.js';
 import { isMap } from '../../../shared/config/freeze.js';
 import {

@@ -1,7 +1,7 @@
 // Implements slipway.provisioner.v1.ProvisionerService.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import { type Clock, systemClock } from '../../../shared/async/clock.js';
 import { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import {

@@ -1,7 +1,7 @@
 // Implements slipway.provisioner.v1.RevisionService.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ConfigError } from '../../../shared/config-error.js';
 import { messageOf } from '../../../shared/errors.js';
 import {

@@ -1,7 +1,7 @@
 // Implements slipway.provisioner.v1.RolloutService.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import { messageOf } from '../../../shared/errors.js';
 import type { Duration } from '../../../shared/gen/google/protobuf/duration.js';

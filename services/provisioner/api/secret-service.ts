@@ -1,7 +1,7 @@
 // Implements slipway.provisioner.v1.SecretService.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   type ListSecretsResponse,
   type SecretServiceServer,

@@ -1,6 +1,6 @@
 // TestHelper handler: runs the helper as a dry run and returns its reply and the predicted outcome.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import type {
   HelperFile,

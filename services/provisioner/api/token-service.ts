@@ -1,7 +1,7 @@
 // Implements slipway.provisioner.v1.TokenService.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Duration } from '../../../shared/gen/google/protobuf/duration.js';
 import {
   type IssueTokenResponse,

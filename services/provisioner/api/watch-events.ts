@@ -1,7 +1,7 @@
 // WatchEvents handler: streams the event log to subscribers.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { WatchEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';

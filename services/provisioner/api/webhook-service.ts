@@ -1,7 +1,7 @@
 // Implements slipway.provisioner.v1.WebhookService.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import { suggestion } from '../../../shared/config/nearest.js';
 import {
   type SkipWebhookEventRequest,

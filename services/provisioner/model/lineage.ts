@@ -1,7 +1,7 @@
 // Defines a store's lineage, which distinguishes a restored copy from its original and from an unrelated site.
 // A failover also gives the event log a new ID, so that ID cannot serve this purpose.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { type Heartbeat, heartbeatLimits } from '../../../shared/model/heartbeat.js';
 
 /** The ID of the site's first event log, followed by the ID of each `slipway restore` that led to the store. */

@@ -1,7 +1,7 @@
 // Describes the certificate of an admin, an operator or a viewer, as the site remembers it.
 
 import { hash } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { personRoles } from '../../../shared/tls/roles.js';
 import { sha256Pattern } from '../../../shared/trust/stored-revocations.js';
 

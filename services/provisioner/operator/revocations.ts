@@ -1,7 +1,7 @@
 // Keeps the revoked operator keys or tokens the same in this process, the keyed store and discovery. The set only grows,
 // so merging in both directions also covers an outage or a restore of the store.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { waitAtMost } from '../../../shared/async/clock.js';
 import { repeat } from '../../../shared/async/repeat.js';
 import { messageOf } from '../../../shared/errors.js';

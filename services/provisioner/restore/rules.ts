@@ -1,6 +1,6 @@
 // Defines the ways in which a restore can treat the entries of a space.
 
-import type { z } from 'zod';
+import type * as z from 'zod';
 import { tryParseJson } from '../../../shared/json.js';
 import type { SiteKey } from '../state/store/keyed-store.js';
 

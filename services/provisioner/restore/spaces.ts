@@ -2,7 +2,7 @@
 // a `SpaceName` or a `SiteKey`, and these tables compile only with a row for each.
 
 import { randomUUID } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { storedSecretSchema } from '../content/profiles/secrets/secret-store.js';
 import { bindingSchema, tombstoneSchema } from '../identity/bindings/bindings.js';
 import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';

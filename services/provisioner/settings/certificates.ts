@@ -1,6 +1,6 @@
 // The `certificates` settings: the authorities that sign what `issue_certificate` requests.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { duration, flag, path, text } from '../../../shared/config/fields.js';
 
 const segments = /^[\w@-][\w.@-]*(?:\/[\w@-][\w.@-]*)*\/?$/;

@@ -1,7 +1,7 @@
 // The `cluster` settings: schema, validation, and resolution of the database URL and the member name.
 
 import { hostname } from 'node:os';
-import { z } from 'zod';
+import * as z from 'zod';
 import { duration, flag, hostPort, path, secret, text } from '../../../shared/config/fields.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { messageOf } from '../../../shared/errors.js';

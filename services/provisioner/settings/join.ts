@@ -1,6 +1,6 @@
 // The `join` setting: schema, validation and warnings.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { expectedButGot } from '../../../shared/config/describe.js';
 import { listOf, oneOrList, path, text } from '../../../shared/config/fields.js';
 import { isMap } from '../../../shared/config/freeze.js';

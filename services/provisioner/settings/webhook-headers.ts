@@ -1,6 +1,6 @@
 // The schema of a webhook's `headers`. No message quotes a value, or an invalid name, which may contain one.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { describeKind, expectedButGot } from '../../../shared/config/describe.js';
 import { path, secret } from '../../../shared/config/fields.js';
 import { isMap } from '../../../shared/config/freeze.js';

@@ -1,6 +1,6 @@
 // The `webhooks` setting: schema, validation and warnings. No message quotes a URL, which may contain credentials.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { describeKind, expectedButGot } from '../../../shared/config/describe.js';
 import { formatDuration } from '../../../shared/config/durations.js';
 import { duration, enumOf, listOf, path, secret, text, wholeNumber } from '../../../shared/config/fields.js';

@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { errorCode, messageOf } from '../../errors.js';
 import { replaceFileSync } from '../../files/replace-file.js';
 import { maxFileBytes, readTextFile } from '../../files/text-file.js';

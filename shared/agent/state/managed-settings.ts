@@ -1,7 +1,7 @@
 // Defines the agent settings that a site may choose for a managed node. They travel and are stored as JSON, so property
 // names are a stored format.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { suggestion } from '../../config/nearest.js';
 import { AddressError } from '../../net/addresses.js';
 import { defaultPorts, tryNormaliseAddress } from '../../net/typed-address.js';

@@ -1,6 +1,6 @@
 // Encodes and decodes state/manifest.json, the JSON form of NodeState.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { activationCauseSchema } from '../../model/activation-failure.js';
 import { parseIdentity, parseRunId } from '../../model/identity.js';
 import { credentialKinds } from '../../model/installation.js';

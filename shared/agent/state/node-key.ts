@@ -2,7 +2,7 @@
 
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { tryParseJson } from '../../json.js';
 import { StartError } from '../../process/start-error.js';
 import {

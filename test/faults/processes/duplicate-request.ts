@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { z } from 'zod';
+import * as z from 'zod';
 import { loopbackHost } from '../../../services/mock-node/swarm/names.js';
 import { manifestPath } from '../../../shared/agent/state/layout.js';
 import { systemClock } from '../../../shared/async/clock.js';

@@ -1,6 +1,6 @@
 // Checks csr.json: certificate signing requests against a deny list. Each rejection must have the expected reason.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { checkCsr } from '../../../services/provisioner/content/csr/csr.js';
 import { CsrError, type CsrFault } from '../../../services/provisioner/content/csr/csr-error.js';
 import { parseDenyList } from '../../../services/provisioner/content/csr/deny-list.js';

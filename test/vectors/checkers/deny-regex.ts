@@ -1,6 +1,6 @@
 // Checks deny-regex.json: names against deny list patterns.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { DenyListError, parseDenyList } from '../../../services/provisioner/content/csr/deny-list.js';
 import { checker, same } from '../checker.js';
 

@@ -1,6 +1,6 @@
 // Checks durations.json: the parsing of durations in settings.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { DurationError, parseDuration } from '../../../shared/config/durations.js';
 import { checker, same } from '../checker.js';
 

@@ -1,7 +1,7 @@
 // Checks ecdh.json: X25519 key exchange, invalid public keys, and private keys encrypted with the shared secret.
 
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { decodeHex } from '../../../shared/trust/hex.js';
 import { decryptKey, encryptKey, sharedSecret } from '../../../shared/trust/key-transfer.js';
 import { Secret } from '../../../shared/trust/secret.js';

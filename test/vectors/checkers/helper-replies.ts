@@ -1,6 +1,6 @@
 // Checks helper-replies.json: the decision for each helper exit status and output, including the server token's claims.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   type HelperRun,
   interpretHelperResult,

@@ -1,6 +1,6 @@
 // Checks jwt.json: provisioning tokens, server tokens from other implementations, KSUIDs and issuing under a chain.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { newKsuid } from '../../../shared/trust/ksuid.js';
 import { verifyProvisioningToken } from '../../../shared/trust/provisioning-token.js';
 import {

@@ -1,6 +1,6 @@
 // Checks shellquote.json: splitting the `helper` setting into words.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { splitWords, WordsError } from '../../../shared/process/shell-words.js';
 import { checker, same } from '../checker.js';
 

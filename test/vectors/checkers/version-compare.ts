@@ -1,6 +1,6 @@
 // Checks version-compare.json: the ordering of release versions.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { compareReleases } from '../../../services/provisioner/model/release-version.js';
 import { checker, same } from '../checker.js';
 

@@ -1,7 +1,7 @@
 // Carries the shares of a plan, and the candidates that they need, between the members of a cluster.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { RevisionFiles } from '../../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { RpcError } from '../../../../shared/grpc/errors.js';

@@ -1,7 +1,7 @@
 // Carries queries for nodes between the members of a cluster.
 
 import { status } from '@grpc/grpc-js';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';

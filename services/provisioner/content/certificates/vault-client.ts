@@ -1,7 +1,7 @@
 // Sends requests to the PKI secrets engine of Vault or OpenBao.
 
 import type { X509Certificate } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
 import { requestWithin } from '../../../../shared/http/request.js';

@@ -2,7 +2,7 @@
 
 import { basename } from 'node:path';
 import type { ScalarTag } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { type ConfigFile, parseConfig } from '../../../../shared/config/config-file.js';
 import { describeKind, expectedButGot } from '../../../../shared/config/describe.js';
 import { defaultIssueMessage, dotted, typeName } from '../../../../shared/config/issues.js';

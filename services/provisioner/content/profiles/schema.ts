@@ -1,7 +1,7 @@
 // The schema of a profiles file. The file is parsed with YAML's failsafe schema, so every scalar arrives as the text that
 // was typed: 0640, 1.10 and no stay as they are.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { suggestion } from '../../../../shared/config/nearest.js';
 import { namePatternProblem } from '../../../../shared/model/name-pattern.js';
 import { secretNamePattern } from '../../../../shared/model/secret-name.js';

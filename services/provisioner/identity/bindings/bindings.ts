@@ -1,7 +1,7 @@
 // Keeps the bindings of the names that this process owns in memory, and changes them in the keyed store.
 
 import { LRUCache } from 'lru-cache';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Timer } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';

@@ -2,7 +2,7 @@
 // store names the event log that it belongs to, and the log gets a new ID after a restore or a failover. A lost
 // store looks like a new one, so a site can also require that an empty store is opened once.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { repeat } from '../../../../shared/async/repeat.js';
 import { emptyStoreAdvice, isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
 import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';

@@ -1,6 +1,6 @@
 // Finds the secrets, credentials and enrolment token that remain usable after a node is retired.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { tryParseJson } from '../../../../shared/json.js';

@@ -1,7 +1,7 @@
 // Counts the uses of limited tokens. A use belongs to one name and key until the token has expired, so that
 // a retry is free whatever has happened to the binding.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ProvisioningClaims } from '../../../../shared/trust/provisioning-token.js';
 import type { Applicant } from '../../model/binding.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';

@@ -4,7 +4,7 @@
 // show it only for an hour after its last report, and not across a restart, so each member copies those of its own names
 // into the store.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';

@@ -2,7 +2,7 @@
 
 import { createPublicKey } from 'node:crypto';
 import { createLocalJWKSet, type JWTVerifyGetKey } from 'jose';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
 import { requestWithin } from '../../../../shared/http/request.js';

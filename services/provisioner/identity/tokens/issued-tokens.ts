@@ -1,6 +1,6 @@
 // Issues limited tokens and keeps a bounded list of them. The store holds their terms, but never a token.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { LimitedTokenTerms } from '../../../../shared/trust/mint-provisioning-token.js';
 import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.js';
 import { Secret } from '../../../../shared/trust/secret.js';

@@ -2,7 +2,7 @@
 // see them, so that neither another member nor a restart repeats an event.
 
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
+import * as z from 'zod';
 import { clip } from '../../../../shared/text.js';
 import type { ProvisioningEvent } from '../../model/event.js';
 import { problemKey, type SiteProblem, severities } from '../../model/problem.js';

@@ -1,6 +1,6 @@
 // Records the time of the last backup, and detects bindings, revisions and secrets that have lacked one for too long.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { formatDuration } from '../../../../shared/config/durations.js';
 import type { Binding } from '../../model/binding.js';

@@ -8,7 +8,7 @@
 // but it is still silent.
 
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { FleetCause, FleetView } from '../../model/attention.js';
 import type { ProvisioningEvent } from '../../model/event.js';
 import { problemKey } from '../../model/problem.js';

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { copyIdOf } from '../../state/store/local/copy-id.js';
 import { logFolderOf } from '../../state/store/local/open.js';

@@ -1,7 +1,7 @@
 // Extracts the node details that a dry run needs from the helper's input. Missing or invalid fields get defaults
 // instead of failing the dry run.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { tryParseJson } from '../../../../shared/json.js';
 import { parseJson } from '../../content/helper/json.js';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { z } from 'zod';
+import * as z from 'zod';
 import { MemoryKeyedStore } from './local/memory-keyed-store.js';
 import { Space } from './space.js';
 

@@ -6,7 +6,7 @@
 // and `set` replaces the whole entry.
 
 import { setImmediate } from 'node:timers/promises';
-import type { z } from 'zod';
+import type * as z from 'zod';
 import { type KeyedStore, type PutOptions, type SiteKey, type SpaceName, siteSpace } from './keyed-store.js';
 
 export interface Versioned<T> {

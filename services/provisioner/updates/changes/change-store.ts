@@ -1,6 +1,6 @@
 // Keeps changes, and the names in their scopes, in the keyed store.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { Space } from '../../state/store/space.js';
 import { type Change, changeSchema, type EarlierFailures } from './change.js';

@@ -1,6 +1,6 @@
 // Defines a change. The keyed store keeps it whole, so property names are a stored format.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { NodeSelection } from '../../model/node-selection.js';
 
 const text = z.string();

@@ -2,7 +2,7 @@
 // names, so that no view scans the fleet.
 
 import { LRUCache } from 'lru-cache';
-import { z } from 'zod';
+import * as z from 'zod';
 import { findCause } from '../../../../shared/model/causes.js';
 import { startOfRun } from '../../../../shared/model/identity.js';
 import { type ContentFailure, contentFailureOf, isLastingFailure } from '../../model/content-failure.js';

@@ -1,6 +1,6 @@
 // The stored form of one node's deliveries. Identical inputs and digests are stored once.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { RunId } from '../../../../shared/model/identity.js';
 import { credentialKinds, credentialStates } from '../../../../shared/model/installation.js';
 import type { Delivery } from '../../model/delivery.js';

@@ -1,7 +1,7 @@
 // Provides the secret key of the deliveries' digests, from `digest_key_file` or from the keyed store.
 
 import { randomBytes } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ConfigError } from '../../../../shared/config-error.js';
 import { messageOf } from '../../../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../../../shared/files/text-file.js';

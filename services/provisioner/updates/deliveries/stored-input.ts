@@ -1,7 +1,7 @@
 // Compresses a helper's input for a delivery, and reads it back.
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { z } from 'zod';
+import * as z from 'zod';
 import { architectures } from '../../../../shared/agent/state/managed-settings.js';
 import { fileRulesSchema } from '../../../../shared/model/file-rules.js';
 import type { HelperInput } from '../../model/helper.js';

@@ -2,7 +2,7 @@
 
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
-import { z } from 'zod';
+import * as z from 'zod';
 import { messageOf } from '../../../../shared/errors.js';
 import { type Bundle, bundleLimits } from '../../content/profiles/bundle.js';
 

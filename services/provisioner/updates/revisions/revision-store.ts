@@ -2,7 +2,7 @@
 // history then makes it current, so an interrupted publication changes nothing.
 
 import { randomUUID } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Bundle } from '../../content/profiles/bundle.js';
 import { noLogId } from '../../model/restored.js';
 import type { KeyedStore } from '../../state/store/keyed-store.js';

@@ -4,7 +4,7 @@
 import { hash } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { LRUCache } from 'lru-cache';
-import { z } from 'zod';
+import * as z from 'zod';
 import { maxValueBytes } from '../../state/store/keyed-rows.js';
 import { type Rollout, rolloutSchema } from './rollout.js';
 

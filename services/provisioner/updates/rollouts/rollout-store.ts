@@ -1,7 +1,7 @@
 // Keeps rollouts in the keyed store. Only a small head changes; the selection and older entries are immutable pages.
 
 import { LRUCache } from 'lru-cache';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { KeyedStore } from '../../state/store/keyed-store.js';
 import { type Listed, Space, withUnknownFields } from '../../state/store/space.js';
 import { absencePageSchema, type Head, HeadFormat, headSchema } from './head-format.js';

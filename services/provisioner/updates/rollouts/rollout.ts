@@ -1,6 +1,6 @@
 // Defines a rollout and its claim on a node. The keyed store keeps both whole, so property names are a stored format.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../../../shared/async/clock.js';
 import { isRestoredSince } from '../../model/restored.js';
 

@@ -1,7 +1,7 @@
 // Keeps encrypted secrets in the keyed store, under the key NAME or NAME/IDENTITY. Every write increments one counter in
 // the same transaction, so a member detects any change with a single read.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { Semaphore } from '../../../../../shared/async/semaphore.js';
 import { labelOf, type SecretAddress } from '../../../../../shared/model/secret-name.js';
 import type { Secret } from '../../../../../shared/trust/secret.js';

@@ -3,7 +3,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock, Timer } from '../../../../../shared/async/clock.js';
 import { replaceFile } from '../../../../../shared/files/replace-file.js';
 import type { EventLogReader } from '../../../model/log-reader.js';

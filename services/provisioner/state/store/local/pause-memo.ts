@@ -3,7 +3,7 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
+import * as z from 'zod';
 import { replaceFile } from '../../../../../shared/files/replace-file.js';
 import type { PauseRecord } from '../pause-store.js';
 

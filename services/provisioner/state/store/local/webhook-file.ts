@@ -2,7 +2,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { errorCode, messageOf } from '../../../../../shared/errors.js';
 import { replaceFile } from '../../../../../shared/files/replace-file.js';
 import { StartError } from '../../../../../shared/process/start-error.js';

@@ -1,6 +1,6 @@
 // The snapshot of a site's store, which is the same for both back ends: one JSON object on each line.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { tryParseJson } from '../../../../../shared/json.js';
 import type { NodeRecord } from '../../../model/node-record.js';
 import { isStorableName } from '../keyed-rows.js';

@@ -1,7 +1,7 @@
 // Converts the rollouts in a data_dir of 0.4.0, whose `storeId` is the log's ID followed by its folder's creation time.
 // Remove it when a migration has rewritten those entries.
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { type KeyedRow, toEntry } from '../../keyed-rows.js';
 import type { SpaceName } from '../../keyed-store.js';
 import { birthTimeOf } from '../copy-id.js';
