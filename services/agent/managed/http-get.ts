@@ -11,9 +11,9 @@ import {
   proxyHeaders,
 } from '../../../shared/agent/call-home/connect-proxy.js';
 import type { Clock } from '../../../shared/async/clock.js';
-import { readOrEmpty } from '../../../shared/files/text-file.js';
 import { type HttpRequest, sendRequest } from '../../../shared/http/request.js';
 import { parseHostPort } from '../../../shared/net/addresses.js';
+import { readSystemCas } from '../../../shared/tls/system-cas.js';
 
 export interface GetOptions {
   readonly proxy: HttpProxy | undefined;
@@ -37,8 +37,6 @@ const maxRedirects = 5;
 const defaultIdleTimeoutMs = 20_000;
 /** By default, Node.js abandons each address of a host after 250 ms, which is less than a round trip on a slow link. */
 const slowLink = { autoSelectFamilyAttemptTimeout: 3_000 };
-/** Node.js ignores the machine's own CAs. These are Debian's and Red Hat's files. */
-const systemCaFiles = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
 /** A proxy that allows only CONNECT answers other requests with one of these. */
 const refusedForwarding = [400, 403, 405, 501];
 
@@ -116,7 +114,7 @@ function connectTo({ address }: HttpProxy): Socket {
 
 function connectionFor(url: URL, tunnel: Socket | undefined): HttpRequest {
   if (url.protocol === 'https:') {
-    const ca = [...tls.rootCertificates, ...systemCaFiles.map(readOrEmpty).filter(Boolean)];
+    const ca = [...tls.rootCertificates, ...readSystemCas(process.env)];
     return { agent: new https.Agent({ ...slowLink, ca, socket: tunnel }) };
   }
   return tunnel ? { createConnection: () => tunnel } : { agent: new http.Agent(slowLink) };

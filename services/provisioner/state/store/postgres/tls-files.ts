@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { messageOf } from '../../../../../shared/errors.js';
 import { expandHome } from '../../../../../shared/files/home.js';
 import { maxFileBytes, readTextFile } from '../../../../../shared/files/text-file.js';
+import { systemCaBundles } from '../../../../../shared/tls/system-cas.js';
 import type { UrlParameters } from './url.js';
 
 export interface TlsFiles {
@@ -17,14 +18,6 @@ const files = [
   { parameter: 'sslcert', option: 'cert', standard: '~/.postgresql/postgresql.crt' },
   { parameter: 'sslkey', option: 'key', standard: '~/.postgresql/postgresql.key' },
 ] as const;
-
-/** The system's CAs on Debian, Red Hat, SUSE and Alpine. Without any of them, the CAs of Node.js apply. */
-const systemBundles = [
-  '/etc/ssl/certs/ca-certificates.crt',
-  '/etc/pki/tls/certs/ca-bundle.crt',
-  '/etc/ssl/ca-bundle.pem',
-  '/etc/ssl/cert.pem',
-];
 
 /** Adds the files in `~/.postgresql` that exist, unless the parameters name others. */
 export function withStandardFiles(parameters: UrlParameters, env: NodeJS.ProcessEnv): UrlParameters {
@@ -40,7 +33,8 @@ export function withStandardFiles(parameters: UrlParameters, env: NodeJS.Process
 export function readTlsFiles(parameters: UrlParameters, env: NodeJS.ProcessEnv): TlsFiles {
   const options = files.flatMap(({ parameter, option }) => {
     const isSystem = option === 'ca' && parameters[parameter] === 'system';
-    const path = isSystem ? env.SSL_CERT_FILE || systemBundles.find(existsSync) : parameters[parameter];
+    // Without a bundle, the CAs of Node.js apply.
+    const path = isSystem ? env.SSL_CERT_FILE || systemCaBundles.find(existsSync) : parameters[parameter];
     if (path === undefined) return [];
     try {
       return [[option, readTextFile(path, maxFileBytes.tls, { regularOnly: true })]];
