@@ -4,8 +4,7 @@ import { once } from 'node:events';
 import { networkInterfaces } from 'node:os';
 import { deflateSync, gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
-import { HealthImplementation } from 'grpc-health-check';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { NodeDiscoveryServiceService } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { serverStream, unary } from '../../shared/grpc/server/handler.js';
 import { type StartServerOptions, startServer } from '../../shared/grpc/server/server.js';
@@ -104,13 +103,18 @@ test('an unfinished request times out, but a watch does not', async () => {
   expect(watch.stream.closed).toBe(false);
 });
 
-test('a health watch of an unknown service reports SERVICE_UNKNOWN, and its name is not stored', async () => {
-  const library = HealthImplementation.prototype as unknown as { addWatcher(): void };
-  using addWatcher = vi.spyOn(library, 'addWatcher');
-  const watch = rawCall(rawSession(await serve()), healthWatch);
+test('a health watch of an unknown service reports SERVICE_UNKNOWN, and is not registered for changes', async () => {
+  const server = await startServer({ listen: '127.0.0.1:0', log, services: [] });
+  onTestFinished(() => server.stop(0));
+  const watch = rawCall(rawSession(server.address), healthWatch);
+  const received: Buffer[] = [];
+  watch.stream.on('data', (chunk: Buffer) => received.push(chunk));
   watch.stream.end(framed(nameMessage('other')));
-  expect([...(await watch.replied).subarray(5)]).toEqual([8, 3]);
-  expect(addWatcher).not.toHaveBeenCalled();
+  await watch.replied;
+  // This sends NOT_SERVING to every registered watcher.
+  await server.stop(20_000);
+  await watch.closed;
+  expect([...Buffer.concat(received).subarray(5)]).toEqual([8, 3]);
 });
 
 test('a reflection stream carries a limited number of requests', async () => {

@@ -58,6 +58,7 @@ function endOf(stream: ClientReadableStream<unknown>): Promise<RpcError> {
 
 interface HealthClient {
   check(request: { service: string }): Promise<string>;
+  list(): Promise<unknown>;
   watch(request: { service: string }): ClientReadableStream<{ status: string }>;
 }
 
@@ -70,6 +71,12 @@ function healthClient(address: string): HealthClient {
       new Promise((resolve, reject) => {
         client.Check?.(of, (error: ServiceError | null, reply: { status: string }) =>
           error === null ? resolve(reply.status) : reject(fromServiceError(error)),
+        );
+      }),
+    list: () =>
+      new Promise((resolve, reject) => {
+        client.List?.({}, (error: ServiceError | null, reply: { statuses: unknown }) =>
+          error === null ? resolve(reply.statuses) : reject(fromServiceError(error)),
         );
       }),
     watch: (of) => client.Watch?.(of) as ClientReadableStream<{ status: string }>,
@@ -86,6 +93,11 @@ test('health checks cover the server and each service', async () => {
   });
   server.setServing(false);
   expect(await health.check({ service: '' })).toBe('NOT_SERVING');
+  expect(await health.list()).toEqual({
+    '': { status: 'NOT_SERVING' },
+    'slipway.node.v1.NodeAgentService': { status: 'NOT_SERVING' },
+    'slipway.discovery.v1.NodeDiscoveryService': { status: 'NOT_SERVING' },
+  });
   server.setServing(true);
   expect(await health.check({ service: 'slipway.discovery.v1.NodeDiscoveryService' })).toBe('SERVING');
 });

@@ -1,41 +1,65 @@
 // Serves grpc.health.v1. The server and all of its services report the same status.
 
-import type { handleServerStreamingCall, Server, ServiceDefinition } from '@grpc/grpc-js';
-import { HealthImplementation, service } from 'grpc-health-check';
+import {
+  status as grpcStatus,
+  type handleServerStreamingCall,
+  type handleUnaryCall,
+  type Server,
+  type ServerWritableStream,
+  type ServiceDefinition,
+} from '@grpc/grpc-js';
+import {
+  type HealthListResponse,
+  type HealthRequest,
+  type HealthResponse,
+  healthDefinition,
+  ServingStatus,
+} from './health-messages.js';
 import type { OpenCalls } from './open-calls.js';
-
-type Watch = handleServerStreamingCall<{ service: string }, { status: string }>;
 
 export class Health {
   readonly #names: readonly string[];
-  readonly #implementation: HealthImplementation;
+  readonly #watchers = new Set<ServerWritableStream<HealthRequest, HealthResponse>>();
+  #serving: boolean;
 
   constructor(serviceNames: readonly string[], serving: boolean) {
     this.#names = ['', ...serviceNames];
-    this.#implementation = new HealthImplementation();
-    this.setServing(serving);
+    this.#serving = serving;
   }
 
   setServing(serving: boolean): void {
-    for (const name of this.#names) {
-      this.#implementation.setStatus(name, serving ? 'SERVING' : 'NOT_SERVING');
-    }
+    this.#serving = serving;
+    for (const watcher of this.#watchers) watcher.write(this.#response());
   }
 
   /** Registers the health service and returns its definition. */
   addTo(server: Server, calls: OpenCalls): ServiceDefinition {
-    const definition = service as ServiceDefinition;
-    this.#implementation.addToServer({
-      addService: (_definition, implementation) => {
-        const watchKnown = implementation.watch as Watch;
-        // The library never forgets a watched name. An unknown one cannot change, so it needs no watcher.
-        const watch: Watch = (call) => {
-          if (this.#names.includes(call.request.service)) watchKnown(call);
-          else call.write({ status: 'SERVICE_UNKNOWN' });
-        };
-        server.addService(definition, calls.track({ ...implementation, watch }, true));
-      },
-    });
-    return definition;
+    const implementation = { Check: this.#check, Watch: this.#watch, List: this.#list };
+    server.addService(healthDefinition, calls.track(implementation, true));
+    return healthDefinition;
+  }
+
+  readonly #check: handleUnaryCall<HealthRequest, HealthResponse> = ({ request: { service } }, respond) => {
+    if (this.#names.includes(service)) respond(null, this.#response());
+    else respond({ code: grpcStatus.NOT_FOUND, details: `Health status unknown for service ${service}` });
+  };
+
+  readonly #watch: handleServerStreamingCall<HealthRequest, HealthResponse> = (call) => {
+    // The status of an unknown service cannot change, so it needs no watcher.
+    if (!this.#names.includes(call.request.service)) {
+      call.write({ status: ServingStatus.SERVICE_UNKNOWN });
+      return;
+    }
+    this.#watchers.add(call);
+    call.once('cancelled', () => this.#watchers.delete(call));
+    call.write(this.#response());
+  };
+
+  readonly #list: handleUnaryCall<unknown, HealthListResponse> = (_call, respond) => {
+    respond(null, { statuses: new Map(this.#names.map((name) => [name, this.#response()])) });
+  };
+
+  #response(): HealthResponse {
+    return { status: this.#serving ? ServingStatus.SERVING : ServingStatus.NOT_SERVING };
   }
 }
