@@ -2,12 +2,20 @@
 
 import { readFileSync } from 'node:fs';
 
+let version: string | undefined;
+
 /**
- * Returns the version from package.json, whose relative path differs between the source tree and dist/.
+ * Returns the version of the running code. It reads package.json only once, because an upgrade can replace that file.
  *
  * @returns `unknown` if the file is missing
  */
 export function productVersion(): string {
+  version ??= readVersion();
+  return version;
+}
+
+/** The relative path of package.json differs between the source tree and dist/. */
+function readVersion(): string {
   for (const up of ['../../', '../../../']) {
     const found = versionIn(new URL(`${up}package.json`, import.meta.url));
     if (found !== undefined) return found;
