@@ -1,17 +1,21 @@
 // Bundles the agent and its dependencies into JavaScript files that need no node_modules.
 
-import { cpSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { bundledPackages, thirdPartyNotices } from '../build/bundled-packages.js';
 import { nodeBundle } from '../build/node-bundle.js';
+import { assertAscii, assertLightStart, assertSelfContained } from './check-bundle.js';
+
+const main = 'services/agent/main.ts';
 
 /**
- * Writes the bundle to `home/services/agent/`. That depth matters: the agent looks for package.json, and
- * grpc-health-check for proto/, two directories above the running file.
+ * Writes the bundle to `home/services/agent/`. That depth matters: the agent looks for package.json two directories
+ * above the running file.
  *
  * @returns the license texts of the bundled npm packages
+ * @throws PackagingError if the bundle breaks a rule in check-bundle.ts
  */
 export async function bundleAgent(home: string, version: string): Promise<string> {
   const root = projectRoot();
@@ -19,7 +23,7 @@ export async function bundleAgent(home: string, version: string): Promise<string
     ...nodeBundle,
     absWorkingDir: root,
     entryPoints: {
-      main: 'services/agent/main.ts',
+      main,
       'collect-facts': 'services/agent/platform/collect-facts.ts',
       'select-version': 'services/agent/managed/select-version.ts',
       'print-purge-list': 'packaging/agent/print-purge-list.ts',
@@ -27,7 +31,9 @@ export async function bundleAgent(home: string, version: string): Promise<string
     outdir: join(home, 'services/agent'),
     minifySyntax: true,
   });
-  cpSync(join(root, 'node_modules/grpc-health-check/proto'), join(home, 'proto'), { recursive: true });
+  assertLightStart(metafile, [main, 'services/agent/program.ts']);
+  assertSelfContained(metafile, main);
+  for (const file of Object.keys(metafile.outputs)) assertAscii(file, readFileSync(resolve(root, file)));
   writeFileSync(
     join(home, 'package.json'),
     `${JSON.stringify({ name: 'slipway', version, type: 'module' })}\n`,

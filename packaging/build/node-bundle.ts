@@ -1,6 +1,21 @@
 // The esbuild options that all bundles for Node.js share.
 
-import type { BuildOptions } from 'esbuild';
+import { readFileSync } from 'node:fs';
+import type { BuildOptions, Plugin } from 'esbuild';
+
+/** The module that loads libraries with `require`. */
+export const onDemandLibraries = 'shared/on-demand-libraries.ts';
+
+/** esbuild bundles the target of a `require` call only if the module does not declare that function. */
+const bundleOnDemandLibraries: Plugin = {
+  name: 'bundle-on-demand-libraries',
+  setup(bundler): void {
+    bundler.onLoad({ filter: new RegExp(`/${onDemandLibraries}$`) }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace(/^const require = .*$/m, ''),
+      loader: 'ts',
+    }));
+  },
+};
 
 /** Bundled CommonJS dependencies expect these two names, which ES modules lack. */
 const commonJsShim = `import { createRequire as __createRequire } from 'node:module';
@@ -25,6 +40,7 @@ export const nodeBundle = {
     tar: 'tar/raw',
   },
   banner: { js: commonJsShim },
+  plugins: [bundleOnDemandLibraries],
   metafile: true,
   logLevel: 'warning',
 } as const satisfies BuildOptions;

@@ -101,7 +101,7 @@ async function writeBundle(name: string, { entryPoints = {}, exported }: Bundle)
     splitting: true,
     sourcemap: true,
     sourcesContent: false,
-    plugins: [useServiceBundles, keepModuleUrls, loadReflectFirst],
+    plugins: [...nodeBundle.plugins, useServiceBundles, keepModuleUrls, loadReflectFirst],
   });
   for (const [out, source] of Object.entries(entryPoints)) {
     const entryPoint = `dist/${source}.js`;

@@ -3,8 +3,8 @@
 
 import { fstatSync } from 'node:fs';
 import pino from 'pino';
-import { prettyFactory } from 'pino-pretty';
 import { messageOf } from '../errors.js';
+import { loadPinoPretty } from '../on-demand-libraries.js';
 import { LogWriter, logFile, standardStream } from './log-writer.js';
 import { doubleEscapeJson, printableJson } from './printable.js';
 
@@ -124,7 +124,7 @@ export function silentLogger(): Logger {
 
 /** Pretty-prints log lines. Control characters are escaped, except for tabs and the line breaks in stack traces. */
 export function prettyTo(destination: pino.DestinationStream, colorize = true): pino.DestinationStream {
-  const format = prettyFactory({ colorize, singleLine: true, ignore: 'service,site' });
+  const format = loadPinoPretty().prettyFactory({ colorize, singleLine: true, ignore: 'service,site' });
   return { write: (line) => destination.write(format(doubleEscapeJson(line))) };
 }
 

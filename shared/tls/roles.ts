@@ -1,8 +1,8 @@
 // Maps a certificate's subject alternative names (SANs) to roles.
 
 import { isDeepStrictEqual } from 'node:util';
-import { RE2JS } from 're2js';
 import { messageOf } from '../errors.js';
+import { loadRe2 } from '../on-demand-libraries.js';
 
 /**
  * A viewer can watch and list. An operator can also use control commands. An admin is an operator who can also change
@@ -89,17 +89,23 @@ export function checkRolePattern(pattern: string): void {
   compilePattern(pattern);
 }
 
+/** None of these characters has a special meaning in RE2. */
+const literalPattern = /^[\w:/@-]+$/;
+
 function compilePattern(pattern: string): (name: AlternativeName) => boolean {
   const [, patternKind, text = ''] = /^(URI|DNS):(.*)$/s.exec(pattern) ?? [];
   if (patternKind === undefined) throw new Error(`the pattern "${pattern}" must start with URI: or DNS:`);
   if (text === '') throw new Error(`the pattern "${pattern}" has nothing after ${patternKind}:`);
-  let compiled: RE2JS;
+  // The default patterns are literal, so most processes never load RE2.
+  if (patternKind === 'URI' && literalPattern.test(text))
+    return ({ kind, value }) => kind === 'URI' && value === text;
+  const { RE2JS } = loadRe2();
   try {
     // DNS names are case-insensitive.
-    compiled = RE2JS.compile(text, patternKind === 'DNS' ? RE2JS.CASE_INSENSITIVE : 0);
+    const compiled = RE2JS.compile(text, patternKind === 'DNS' ? RE2JS.CASE_INSENSITIVE : 0);
+    return ({ kind, value }) => kind === patternKind && compiled.matches(value);
   } catch (error) {
     const reason = messageOf(error);
     throw new Error(`the pattern "${pattern}" is not a valid RE2 regular expression: ${reason}`);
   }
-  return ({ kind, value }) => kind === patternKind && compiled.matches(value);
 }

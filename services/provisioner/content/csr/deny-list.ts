@@ -1,6 +1,6 @@
 // Compiles `cert_deny_list`: patterns for names that a certificate request must not contain.
 
-import { RE2JS, RE2JSException } from 're2js';
+import { loadRe2 } from '../../../../shared/on-demand-libraries.js';
 
 /** The default for `cert_deny_list`. */
 export const defaultDenyPatterns: readonly string[] = [
@@ -44,7 +44,8 @@ export class DenyListError extends Error {
  * @throws DenyListError with every pattern that does not compile
  */
 export function parseDenyList(patterns: readonly string[]): DenyList {
-  const compiled: { pattern: string; expression: RE2JS }[] = [];
+  const { RE2JS, RE2JSException } = loadRe2();
+  const compiled: { pattern: string; expression: InstanceType<typeof RE2JS> }[] = [];
   const problems: DenyListProblem[] = [];
   for (const [index, pattern] of patterns.entries()) {
     try {
