@@ -21,13 +21,23 @@ import type { PackageFormat } from '../../shared/agent/package-name.js';
 import { bundleAgent } from './bundle.js';
 import { PackagingError, type Runtime } from './runtime.js';
 
+/** Only for the .deb and the .rpm. The .tar.gz is always gzip, because released agents and user data unpack it. */
+export const compressions = ['xz', 'gzip'] as const;
+
+export type Compression = (typeof compressions)[number];
+
 export interface PackageOptions {
   readonly runtime: Runtime;
   readonly version: string;
   readonly outputDirectory: string;
   /** Default: tar and deb. */
   readonly formats?: readonly PackageFormat[];
+  /** Default: xz. gzip is about ten times faster, and makes a package half as large again. */
+  readonly compression?: Compression;
 }
+
+/** At this level, xz needs 9 MiB to decompress. Level 9 needs 65 MiB, which a small machine may lack. */
+const compressionLevel = 6;
 
 /** Each takes the directory that contains the staged `usr`, and returns the package's path. */
 const builders = { tar: buildTarball, deb: buildDeb, rpm: buildRpm };
@@ -101,7 +111,8 @@ function buildTarball(staging: string, { runtime, version, outputDirectory }: Pa
   return output;
 }
 
-function buildDeb(staging: string, { runtime, version, outputDirectory }: PackageOptions): string {
+function buildDeb(staging: string, options: PackageOptions): string {
+  const { runtime, version, outputDirectory, compression = 'xz' } = options;
   const debianVersion = toDebianVersion(version);
   const bytes = listTree(staging).reduce((sum, path) => sum + statSync(join(staging, path)).size, 0);
   const control = join(staging, 'DEBIAN');
@@ -123,12 +134,19 @@ Description: Slipway provisioning agent
 `,
   );
   const output = resolve(outputDirectory, `slipway-agent_${debianVersion}_${runtime.architecture}.deb`);
-  // Every dpkg reads gzip, and it compresses the runtime much faster than xz does.
-  run('dpkg-deb', ['--build', '--root-owner-group', '-Zgzip', '-z6', staging, output]);
+  run('dpkg-deb', [
+    '--build',
+    '--root-owner-group',
+    `-Z${compression}`,
+    `-z${compressionLevel}`,
+    staging,
+    output,
+  ]);
   return output;
 }
 
-function buildRpm(staging: string, { runtime, version, outputDirectory }: PackageOptions): string {
+function buildRpm(staging: string, options: PackageOptions): string {
+  const { runtime, version, outputDirectory, compression = 'xz' } = options;
   const architecture = runtime.architecture === 'amd64' ? 'x86_64' : 'aarch64';
   // An RPM version cannot contain a hyphen.
   const rpmVersion = toDebianVersion(version).replaceAll('-', '_');
@@ -140,6 +158,7 @@ function buildRpm(staging: string, { runtime, version, outputDirectory }: Packag
     _topdir: work,
     _rpmdir: work,
     _rpmfilename: name,
+    _binary_payload: `w${compressionLevel}.${compression === 'xz' ? 'xzdio' : 'gzdio'}`,
     agent_version: rpmVersion,
     agent_requires: requires.map((each) => `${each}(64bit)`).join(' '),
   };

@@ -7,7 +7,7 @@ import { Command, Option } from 'commander';
 import { CommandError } from '../../cli/command-error.js';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { productVersion } from '../../shared/telemetry/version.js';
-import { buildPackages, isInstalled } from './archives.js';
+import { buildPackages, type Compression, compressions, isInstalled } from './archives.js';
 import { writeChecksums } from './checksums.js';
 import { pinnedNode, pinnedRuntimes } from './pinned-node.js';
 import { inspectRuntime, PackagingError, supportWarning } from './runtime.js';
@@ -24,9 +24,14 @@ const options = new Command('npm run package --')
   )
   .option('--node <FILE>', 'the Node.js binary to include; it determines the architecture', process.execPath)
   .option('--node-license <FILE>', 'its license (default: found in its installation)')
+  .addOption(
+    new Option('--compression <NAME>', 'for the .deb and the .rpm; gzip builds faster, and xz is smaller')
+      .choices(compressions)
+      .default('xz'),
+  )
   .option('--out <DIR>', 'the output directory', join(projectRoot(), 'release'))
   .parse()
-  .opts<{ pinnedNode?: true; node: string; nodeLicense?: string; out: string }>();
+  .opts<{ pinnedNode?: true; node: string; nodeLicense?: string; compression: Compression; out: string }>();
 
 const notify = (line: string) => process.stderr.write(`${line}\n`);
 const unpacked = mkdtempSync(join(tmpdir(), 'slipway-node-'));
@@ -41,6 +46,7 @@ try {
       runtime,
       version: productVersion(),
       outputDirectory: options.out,
+      compression: options.compression,
       formats: hasRpmbuild ? ['tar', 'deb', 'rpm'] : ['tar', 'deb'],
     });
     // Scripts read these two lines, so they do not depend on the installed tools.

@@ -1,10 +1,9 @@
-# Packs the staged tree in $SLIPWAY_TREE. archives.ts defines agent_version and agent_requires.
+# Packs the staged tree in $SLIPWAY_TREE. archives.ts defines agent_version, agent_requires and _binary_payload.
 
 # The runtime must stay unmodified, and may be for another architecture.
 %global __os_install_post %{nil}
 %global debug_package %{nil}
 %global _build_id_links none
-%global _binary_payload w6.gzdio
 %global _binary_filedigest_algorithm 8
 
 Name: slipway-agent

@@ -5,29 +5,41 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 umask 022
 
-usage='usage: npm run release -- [--out DIR]
+usage='usage: npm run release -- [--compression xz|gzip] [--out DIR]
 
 Builds the two npm packages, the agent packages, the Helm chart, a bill of materials and SHA256SUMS from the current
-commit, and prints their paths. DIR must be empty or missing. Default: release'
+commit, and prints their paths. DIR must be empty or missing. Default: release
+
+With --compression gzip, the .deb and .rpm files build faster and are larger. Default: xz'
 
 fail() {
   printf 'Cannot build the release: %s\n' "$*" >&2
   exit 1
 }
 
-case $#:$* in
-  0:) out=$PWD/release ;;
-  2:--out\ ?*) out=$2 ;;
-  1:--out=?*) out=${1#--out=} ;;
-  1:--help | 1:-h)
-    echo "$usage"
-    exit
-    ;;
-  *)
-    printf 'Invalid arguments: %s\n%s\n' "$*" "$usage" >&2
-    exit 2
-    ;;
-esac
+arguments=$*
+reject_arguments() {
+  printf 'Invalid arguments: %s\n%s\n' "$arguments" "$usage" >&2
+  exit 2
+}
+
+out=$PWD/release
+compression=xz
+while (($# > 0)); do
+  case $1 in
+    --out=* | --compression=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" ;;
+  esac
+  case $1:${2-} in
+    --out:?*) out=$2 ;;
+    --compression:xz | --compression:gzip) compression=$2 ;;
+    --help:* | -h:*)
+      echo "$usage"
+      exit
+      ;;
+    *) reject_arguments ;;
+  esac
+  shift 2
+done
 # npm runs scripts in the project's root, and saves the user's directory in INIT_CWD.
 [[ $out == /* ]] || out=${INIT_CWD:-$PWD}/$out
 
@@ -60,7 +72,7 @@ npm ci --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error >&2
 # The prepare script compiles dist/, so it must run even if the user's npm settings turn scripts off.
 npm pack --ignore-scripts=false --loglevel=error --pack-destination "$files" >/dev/null
 npm run --silent package:client -- --out "$files" >/dev/null
-npm run --silent package -- --pinned-node --out "$files" >/dev/null
+npm run --silent package -- --pinned-node --compression "$compression" --out "$files" >/dev/null
 # A chart without dependencies is a plain archive of its directory.
 tar -czf "$files/slipway-chart-$version.tgz" --owner=0 --group=0 --transform 's/^helm/slipway/' -C deploy helm
 node --import tsx packaging/release/print-sbom.ts >"$files/slipway-$version.cdx.json"

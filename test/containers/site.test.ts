@@ -119,7 +119,13 @@ describeWithCompose('a site in two containers', 'every', (command) => {
     // The README's release takes more than a minute to build, so only the test above runs that command.
     const outputDirectory = join(root, 'srv/release');
     const runtime = inspectRuntime(process.execPath);
-    await buildPackages({ runtime, version: productVersion(), outputDirectory, formats: ['deb'] });
+    await buildPackages({
+      runtime,
+      version: productVersion(),
+      outputDirectory,
+      formats: ['deb'],
+      compression: 'gzip',
+    });
     await writeChecksums(outputDirectory);
     const { script, ports } = await readmeOnFreePorts();
     await followReadme(host, script.replace(releaseCommand, 'true'));

@@ -39,7 +39,7 @@ beforeAll(async () => {
   await docker('network', 'create', '--internal', network);
   const runtime = inspectRuntime(process.execPath);
   for (const each of [version, nextVersion]) {
-    await buildPackages({ runtime, version: each, outputDirectory: packages });
+    await buildPackages({ runtime, version: each, outputDirectory: packages, compression: 'gzip' });
   }
   await site.start();
   await node.start();

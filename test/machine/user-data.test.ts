@@ -26,6 +26,7 @@ test("cloud-init adds the SSH key to the cloud's, and installs the .deb when the
   };
   const [cloudKey, ownKey] = [newKey('cloud'), newKey('own')];
   await buildPackages({
+    compression: 'gzip',
     runtime: inspectRuntime(process.execPath),
     version: '1.2.3',
     outputDirectory: release,

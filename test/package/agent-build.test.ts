@@ -182,7 +182,10 @@ describe('--pinned-node', () => {
       writeFileSync(join(cache, 'slipway', armArchive), 'damaged');
 
       const env = { XDG_CACHE_HOME: cache, NODEJS_ORG_MIRROR: mirror };
-      const { code, stderr } = await runPackage(['--pinned-node', '--out', out], env);
+      const { code, stderr } = await runPackage(
+        ['--pinned-node', '--compression', 'gzip', '--out', out],
+        env,
+      );
       expect(code, stderr).toBe(0);
       expect(requests).toEqual([`/v${pinnedNode.version}/${armArchive}`]);
       expect(verifiedFiles(out)).toHaveLength(6);

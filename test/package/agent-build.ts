@@ -52,7 +52,13 @@ export async function smallPackage(
   outputDirectory = testFolder(),
 ): Promise<string> {
   const runtime = inspectRuntime('/bin/true', 'LICENSE');
-  const [path = ''] = await buildPackages({ runtime, version, outputDirectory, formats: [format] });
+  const [path = ''] = await buildPackages({
+    runtime,
+    version,
+    outputDirectory,
+    formats: [format],
+    compression: 'gzip',
+  });
   return path;
 }
 

@@ -14,8 +14,10 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { readOrEmpty } from '../../shared/files/text-file.js';
+import { productVersion } from '../../shared/telemetry/version.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
-import { lacks, rpmRoot, smallPackage } from './agent-build.js';
+import { pathOf } from '../support/user-data-machine.js';
+import { lacks, rpmRoot, runPackage, smallNode, smallPackage } from './agent-build.js';
 
 const isRoot = process.geteuid?.() === 0;
 const home = 'usr/lib/slipway-agent';
@@ -32,6 +34,17 @@ function run(program: string, args: readonly string[], env: NodeJS.ProcessEnv = 
   const { status, stderr } = spawnSync(program, args, { encoding: 'utf8', env: { ...process.env, ...env } });
   expect(status, stderr).toBe(0);
   return stderr;
+}
+
+/** Returns a function that runs dpkg in an empty root. */
+function dpkgIn(root: string): (...args: string[]) => string {
+  const bin = testFolder();
+  write(join(root, 'var/lib/dpkg/status'));
+  for (const name of ['deb-systemd-helper', 'deb-systemd-invoke', 'systemctl'])
+    symlinkSync('/bin/true', join(bin, name));
+  const flags = ['--root', root, '--log', join(root, 'log'), '--force-depends', '--force-script-chrootless'];
+  return (...args) =>
+    run('dpkg', [...flags, ...args], { PATH: `${bin}:${process.env.PATH}:/usr/sbin:/sbin` });
 }
 
 const installedVersion = (root: string) =>
@@ -77,20 +90,8 @@ test.skipIf(!isRoot || lacks('rpmbuild'))(
 test.skipIf(!isRoot || lacks('dpkg-deb'))(
   'dpkg keeps downloaded versions until the removal (needs root)',
   async () => {
-    const [root, bin] = [testFolder(), testFolder()];
-    write(join(root, 'var/lib/dpkg/status'));
-    for (const name of ['deb-systemd-helper', 'deb-systemd-invoke', 'systemctl'])
-      symlinkSync('/bin/true', join(bin, name));
-    const flags = [
-      '--root',
-      root,
-      '--log',
-      join(root, 'log'),
-      '--force-depends',
-      '--force-script-chrootless',
-    ];
-    const dpkg = (...args: string[]) =>
-      run('dpkg', [...flags, ...args], { PATH: `${bin}:${process.env.PATH}:/usr/sbin:/sbin` });
+    const root = testFolder();
+    const dpkg = dpkgIn(root);
     dpkg('--install', await smallPackage('deb', '1.2.3'));
     expect(readdirSync(join(root, 'usr/lib/systemd/system'))).toEqual(units);
     const downloaded = join(root, home, 'versions/2.0.0/node');
@@ -99,5 +100,32 @@ test.skipIf(!isRoot || lacks('dpkg-deb'))(
     expect([installedVersion(root), existsSync(downloaded)]).toEqual(['1.2.4', true]);
     expect(dpkg('--remove', 'slipway-agent')).not.toContain('not empty');
     expect(existsSync(join(root, home))).toBe(false);
+  },
+);
+
+test.skipIf(!isRoot || lacks('dpkg-deb', 'rpmbuild'))(
+  'the .deb and the .rpm use xz by default, and dpkg and rpm install them (needs root and rpm)',
+  async () => {
+    const out = testFolder();
+    const node = smallNode('40.0.0', process.arch === 'arm64' ? 'arm64' : 'x64');
+    expect(await runPackage(['--node', node, '--node-license', 'LICENSE', '--out', out])).toMatchObject({
+      code: 0,
+    });
+    const find = (extension: string) =>
+      join(out, readdirSync(out).find((name) => name.endsWith(extension)) ?? '');
+
+    // A .deb is an ar archive, which has its members' names in plain text.
+    expect(readFileSync(find('.deb')).includes('data.tar.xz')).toBe(true);
+    const debian = testFolder();
+    dpkgIn(debian)('--install', find('.deb'));
+    expect(installedVersion(debian)).toBe(productVersion());
+
+    const query = ['-qp', '--queryformat', '%{PAYLOADCOMPRESSOR} %{PAYLOADFLAGS}', find('.rpm')];
+    expect(execFileSync(pathOf('rpm'), query, { encoding: 'utf8' })).toBe('xz 6');
+    const redHat = rpmRoot();
+    run('rpm', ['--root', redHat, '--nodeps', '--install', find('.rpm')]);
+    expect(installedVersion(redHat)).toBe(productVersion());
+
+    expect(readFileSync(find('.tar.gz')).toString('hex', 0, 2)).toBe('1f8b');
   },
 );

@@ -156,7 +156,7 @@ describe.skipIf(lacksTools)('a release is refused (needs rpmbuild)', () => {
   });
 
   test('with an unknown or incomplete option', async () => {
-    for (const args of [['--output', 'x'], ['--out'], ['--out', '']])
+    for (const args of [['--output', 'x'], ['--out'], ['--out', ''], ['--out='], ['--compression', 'zstd']])
       await expect(release(clone, ...args)).rejects.toMatchObject(failure('usage:', 2));
   });
 

@@ -31,7 +31,9 @@ export async function releaseFolder(): Promise<string> {
     await cloneAt(commit, clone);
     writeFileSync(join(clone, untrackedPage), 'secret');
     const variables = Object.entries(await pinnedNodeEnv()).map((entry) => entry.join('='));
-    await run(clone, 'env', ...variables, 'npm', 'run', 'release', '--', '--out', folder);
+    // xz would take minutes.
+    const flags = ['--compression', 'gzip', '--out', folder];
+    await run(clone, 'env', ...variables, 'npm', 'run', 'release', '--', ...flags);
   } finally {
     rmSync(clone, { recursive: true, force: true });
   }

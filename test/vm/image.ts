@@ -35,7 +35,8 @@ export async function baseImage(): Promise<string> {
 
 /** Runs `npm run package`, and returns the path of the tar archive. */
 export async function buildArchive(directory: string): Promise<string> {
-  const printed = await run('npm', 'run', '--silent', 'package', '--', '--out', directory);
+  const flags = ['--compression', 'gzip', '--out', directory];
+  const printed = await run('npm', 'run', '--silent', 'package', '--', ...flags);
   const archive = /^.*-(?:amd64|x64)\.tar\.gz$/m.exec(printed)?.[0];
   if (archive === undefined) throw new Error(`npm run package built no tar archive for x64: ${printed}`);
   return archive;
