@@ -20,6 +20,8 @@ export const quickMinute = afterTrial(
   'const real = performance.now.bind(performance); setTimeout(() => { performance.now = () => real() + 60_000; }, 8_000);',
 );
 
+type Send = (bytes: Buffer, response: ServerResponse) => unknown;
+
 export class PackagedAgent {
   /** The prefix of the system package. */
   readonly prefix: string;
@@ -58,14 +60,15 @@ export class PackagedAgent {
   }
 
   /** Serves the archive of a version, and returns the profile's `agent_release`. */
-  async release(
-    version: string,
-    prologue = quickMinute,
-    send = (bytes: Buffer, response: ServerResponse): unknown => response.end(bytes),
-  ) {
+  async release(version: string, prologue = quickMinute, send?: Send) {
     const prefix = this.at(`release-${version}`);
     this.unpack(prefix, version, prologue);
     const bytes = execFileSync('tar', ['-cz', '-C', prefix, 'bin', 'lib'], { maxBuffer: 2 ** 26 });
+    return await this.serve(version, bytes, send);
+  }
+
+  /** Serves an archive, and returns the profile's `agent_release`. */
+  async serve(version: string, bytes: Buffer, send: Send = (all, response) => response.end(all)) {
     const server = createServer((_, response) => send(bytes, response)).listen(0, '127.0.0.1');
     this.#servers.push(server);
     await once(server, 'listening');
