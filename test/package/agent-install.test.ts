@@ -1,6 +1,6 @@
 // Installs, upgrades and removes the agent packages with real package managers in temporary roots.
 
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,

@@ -1,7 +1,10 @@
 // Tests what the script of `slipway user-data` does to a machine's packages, with the real apt-get and dnf.
 
 import { describe, expect, test } from 'vitest';
+import { writeChecksums } from '../../packaging/agent/checksums.js';
+import { testFolder } from '../support/fakes/fake-terminal.js';
 import { agentPackage, canRunServer, runningServer } from '../support/running-server.js';
+import { smallPackage } from './agent-build.js';
 
 const webd = (version: string) => ({ name: 'webd', version });
 const tool = { name: 'tool', version: '1' };
@@ -163,6 +166,28 @@ describe.each(['deb', 'rpm'] as const)('with %s packages', (format) => {
     },
   );
 });
+
+test.skipIf(!canRunServer('rpm'))(
+  "dnf installs the agent's real .rpm without a repository",
+  extended,
+  async () => {
+    const server = await runningServer('rpm');
+    server.install({
+      name: 'glibc',
+      version: '1',
+      provides: 'libc.so.6()(64bit) libc.so.6(GLIBC_2.28)(64bit)',
+    });
+    Object.assign(server.fault, { status: 404 });
+    const release = testFolder();
+    await smallPackage('rpm', '1.2.3', release);
+    await writeChecksums(release);
+    const { code, output } = await server.run(
+      await server.script('--release', release, '--platform', 'rpm-amd64', '--no-wait'),
+    );
+    expect(code, output).toBe(0);
+    expect(server.installed()).toMatchObject(agent);
+  },
+);
 
 describe.skipIf(!canRunServer('deb'))('with dpkg', () => {
   test('an unrelated package that cannot be configured is only a warning', async () => {
