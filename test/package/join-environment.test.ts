@@ -79,11 +79,18 @@ os._exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))' '${command}'`;
 
 describe.skipIf(!canRunServer('deb'))('at a terminal', () => {
   /** The pause lets the terminal echo all that it can before the shell starts. */
-  const commands = ['sleep 0.3; sh', 'sleep 0.3; bash --norc', ...(lacks('sudo') ? [] : ['sudo sh'])];
+  const commands = [
+    'sleep 0.3; sh',
+    'sleep 0.3; bash --norc',
+    'sh /dev/stdin',
+    ...(lacks('sudo') ? [] : ['sudo sh']),
+  ];
 
-  test.each(commands)('"%s" stops before the token', async (command) => {
+  test.each(commands)('"%s" stops before the token', extended, async (command) => {
     const server = await runningServer('deb');
-    const scripts = [server.serverScript(), server.bootScript(), server.script('--format', 'shell')];
+    // More input than the terminal and sudo can buffer.
+    const large = server.serverScript().then((text) => text + '#\n'.repeat(1_000_000));
+    const scripts = [large, server.bootScript(), server.script('--format', 'shell')];
     for (const script of await Promise.all(scripts)) {
       const { code, output } = await server.run(script, { command: throughTerminal(command) });
       expect(script).toContain('eyJ');
@@ -94,6 +101,15 @@ describe.skipIf(!canRunServer('deb'))('at a terminal', () => {
     }
     expect(server.installed()).toEqual({});
   });
+
+  test.each(['sh -vx', 'bash -vx', throughTerminal('sh')])(
+    'does not print the token with %#',
+    async (command) => {
+      const { output } = await (await runningServer('deb')).join([], { command });
+      expect(output).toContain('slipway: ');
+      expect(output).not.toContain('eyJ');
+    },
+  );
 
   test('a script that is a file runs', async () => {
     const server = await runningServer('deb');

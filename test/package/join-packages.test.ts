@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { writeChecksums } from '../../packaging/agent/checksums.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
 import { agentPackage, canRunServer, runningServer } from '../support/running-server.js';
+import { testPackage } from '../support/test-packages.js';
 import { smallPackage } from './agent-build.js';
 
 const webd = (version: string) => ({ name: 'webd', version });
@@ -21,9 +22,9 @@ describe.each(['deb', 'rpm'] as const)('with %s packages', (format) => {
   it('an installed package keeps its version, even if a new one needs it to change', async () => {
     const server = await runningServer(format);
     server.install(webd('1'));
-    const plugin = { name: 'plugin', version: '1', needs: ['webd', '2'] } as const;
+    const plugin = { name: 'webd-2fa', version: '1', needs: ['webd', '2'] } as const;
     server.offer(webd('2'), tool, plugin, { name: 'rival', version: '1', replaces: 'webd' });
-    for (const name of ['plugin', 'rival'])
+    for (const name of ['webd-2fa', 'rival'])
       expect(await server.join(['--install', name])).toMatchObject({
         code: 1,
         retries: 0,
@@ -37,7 +38,7 @@ describe.each(['deb', 'rpm'] as const)('with %s packages', (format) => {
     const server = await runningServer(format);
     server.install(webd('1'));
     server.offer(webd('2'));
-    const named = (version: string) => ['--install', `webd${format === 'deb' ? '=' : '-'}${version}`];
+    const named = (version: string) => ['--install', `webd=${version}`];
     expect(await server.join(named('3'))).toMatchObject({ code: 1, retries: 0 });
     expect(await server.join(named('2'))).toMatchObject({ code: 0 });
     expect(server.installed()).toEqual({ ...agent, webd: '2' });
@@ -55,12 +56,13 @@ describe.each(['deb', 'rpm'] as const)('with %s packages', (format) => {
     expect(server.installed()).toEqual({ ...agent, webd: '2', tool: '1', plugin: '1' });
   });
 
-  it('a name can be one that a package provides', extended, async () => {
+  it('a name can be one that a package provides, unless another package has it', extended, async () => {
     const server = await runningServer(format);
-    server.offer({ ...webd('1'), provides: 'httpd' });
+    server.offer({ ...webd('1'), provides: 'httpd, tool' }, tool);
     expect(await server.join(['--install', 'httpd'])).toMatchObject({ code: 0 });
     expect((await server.join(['--install', 'httpd'])).output).toContain('httpd is already installed');
-    expect(server.installed()).toEqual({ ...agent, webd: '1' });
+    expect(await server.join(['--install', 'tool'])).toMatchObject({ code: 0 });
+    expect(server.installed()).toEqual({ ...agent, webd: '1', tool: '1' });
   });
 
   it.each([
@@ -147,7 +149,9 @@ describe.each(['deb', 'rpm'] as const)('with %s packages', (format) => {
     await server.holdLock(locks[format][0] ?? '');
     expect(await server.boot(['--retry-for', '1s'])).toMatchObject({
       code: 1,
-      output: expect.stringMatching(/lock.*cannot install the agent package; gave up after 1s\n$/s),
+      output: expect.stringMatching(
+        /lock.*cannot install the agent package: .*locked.*; gave up after 1s\n$/s,
+      ),
     });
   });
 
@@ -190,6 +194,80 @@ test.skipIf(!canRunServer('rpm'))(
 );
 
 describe.skipIf(!canRunServer('deb'))('with dpkg', () => {
+  test('a first boot waits for a lock, the network and a mirror in turn', async () => {
+    const server = await runningServer('deb');
+    server.offer(tool);
+    const answer = (status: number) => () => Object.assign(server.fault, { status, paths: /mirror/ });
+    answer(0)();
+    const repairs = [await server.holdLock('/var/lib/dpkg/lock-frontend'), answer(404), answer(200)];
+    const result = await server.boot(['--install', 'tool'], { onRetry: () => repairs.shift()?.() });
+    expect(result).toMatchObject({ code: 0, retries: 3 });
+    expect(server.installed()).toEqual({ ...agent, tool: '1' });
+  });
+
+  test("the agent's installation runs no script of another package", extended, async () => {
+    const server = await runningServer('deb');
+    server.sh(
+      `dpkg --unpack ${testPackage('deb', { ...webd('2'), script: 'touch /run/restarted' }, testFolder())}`,
+    );
+    expect(await server.join()).toMatchObject({ code: 0 });
+    expect(server.sh('ls /run')).not.toContain('restarted');
+  });
+
+  test('a package that dpkg was unpacking is installed again', extended, async () => {
+    const server = await runningServer('deb');
+    server.install(webd('1'));
+    server.sh(
+      `sed -i '/^Package: webd/,/^$/s/^Status:.*/Status: install reinstreq half-installed/' /var/lib/dpkg/status`,
+    );
+    server.offer(webd('2'));
+    const { code, output } = await server.join();
+    expect(code, output).toBe(0);
+    expect(server.installed()).toEqual({ ...agent, webd: '2' });
+  });
+
+  test.each(['tool:amd64', 'tool:native', 'tool:any', 'tool:amd64=1'])(
+    '%s names a package',
+    extended,
+    async (name) => {
+      const server = await runningServer('deb');
+      server.offer(tool);
+      expect(await server.join(['--install', name])).toMatchObject({ code: 0 });
+      expect(server.installed()).toEqual({ ...agent, tool: '1' });
+    },
+  );
+
+  test('a package that came as a dependency is kept by autoremove', extended, async () => {
+    const server = await runningServer('deb');
+    server.install(tool);
+    server.sh('apt-mark auto tool');
+    expect(await server.join(['--install', 'tool'])).toMatchObject({ code: 0 });
+    expect(server.sh('apt-mark showauto')).toBe('');
+  });
+
+  test('unmet dependencies are fatal, also while a source is down', extended, async () => {
+    const server = await runningServer('deb');
+    server.sh(
+      `dpkg -i --force-depends ${testPackage('deb', { ...tool, needs: ['absent', '1'] }, testFolder())}`,
+    );
+    Object.assign(server.fault, { status: 503 });
+    expect(await server.join()).toMatchObject({
+      code: 1,
+      retries: 0,
+      output: expect.stringContaining('fix-broken'),
+    });
+  });
+
+  test('a masked agent is not installed', extended, async () => {
+    const server = await runningServer('deb');
+    server.sh('mkdir -p /etc/systemd/system; ln -s /dev/null /etc/systemd/system/slipway-agent.service');
+    expect(await server.join()).toMatchObject({
+      code: 1,
+      output: expect.stringContaining('systemctl unmask'),
+    });
+    expect(server.installed()).toEqual({});
+  });
+
   test('an unrelated package that cannot be configured is only a warning', async () => {
     const server = await runningServer('deb');
     expect(() => server.install({ name: 'oldmodule', version: '1', script: 'exit 1' })).toThrow();
@@ -214,6 +292,9 @@ describe.skipIf(!canRunServer('deb'))('with dpkg', () => {
   test('a name that apt-get takes for a pattern is a failure', extended, async () => {
     const server = await runningServer('deb');
     server.offer(tool);
-    expect(await server.join(['--install', 'to.l'])).toMatchObject({ code: 1, retries: 0 });
+    expect(await server.join(['--install', 'to.l'])).toMatchObject({
+      code: 1,
+      output: expect.stringContaining('exact name'),
+    });
   });
 });

@@ -60,7 +60,8 @@ function settingsOf(format: Format, mirror: string): Record<string, string> {
     '/etc/os-release': 'ID="rocky"\nID_LIKE="rhel centos fedora"\n',
     // Debian's rpm keeps its database below HOME.
     '/etc/rpm/macros': '%_dbpath /var/lib/rpm\n',
-    '/etc/dnf/dnf.conf': '[main]\nbest=True\nplugins=False\nretries=1\nlocalpkg_gpgcheck=True\n',
+    '/etc/dnf/dnf.conf':
+      '[main]\nbest=True\nplugins=False\ndebuglevel=0\ncolor=always\nretries=1\nlocalpkg_gpgcheck=True\n',
     '/etc/yum.repos.d/mirror.repo': `[mirror]\nname=mirror\nbaseurl=${mirror}\ngpgcheck=0\n`,
   };
 }
@@ -68,7 +69,7 @@ function settingsOf(format: Format, mirror: string): Record<string, string> {
 interface JoinOptions {
   /** Shell code that runs the script, which is its standard input. */
   readonly command?: string;
-  /** Called once, when the script first waits before a retry. */
+  /** Called whenever the script waits before a retry. */
   readonly onRetry?: () => void;
 }
 
@@ -132,13 +133,14 @@ export async function runningServer(format: Format) {
     // A first boot leaves a job that waits for the agent's key.
     onTestFinished(() => void spawnSync('kill', ['-KILL', '--', `-${child.pid}`]));
     let output = '';
+    const retries = () => output.split('retrying').length - 1;
     child.stdout.on('data', (chunk) => {
-      const hadRetried = output.includes('retrying');
+      const before = retries();
       output += chunk;
-      if (!hadRetried && output.includes('retrying')) onRetry?.();
+      if (retries() > before) onRetry?.();
     });
     const [code] = await once(child, 'close');
-    return { code, output, retries: output.split('retrying').length - 1 };
+    return { code, output, retries: retries() };
   }
 
   const serverFlags = ['--release', at('release'), '--platform', `${format}-amd64`];

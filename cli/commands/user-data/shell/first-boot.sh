@@ -3,7 +3,7 @@
 
 quiet=false
 # The network can be late and a mirror can be unfinished, so every failure of a package source is retried.
-late_source='Failed to (fetch|download)|Error downloading|Release file|Clearsigned'
+late_source='Failed to (fetch|download)|Error downloading|Curl error|Status code:|Release file|Clearsigned'
 # A new package may upgrade or replace those of the image.
 check_plan() { :; }
 

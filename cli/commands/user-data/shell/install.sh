@@ -9,7 +9,7 @@
 #   prepare PACKAGE...       readies the package manager
 #   refresh                  updates the package lists
 #   plan PACKAGE...          prints what an installation would do, and fails if there is no way to do it
-#   install PACKAGE...
+#   install PACKAGE...       carries out $plan
 
 # Sets $manager to deb, rpm or nothing. Many distributions offer the others' package managers, so a program's name does
 # not decide. On an unknown distribution, the native database is the one that lists its own program.
@@ -25,7 +25,11 @@ find_manager() {
 }
 
 log_has() { grep -Eq "$1" "$log"; }
-is_locked() { log_has 'Could not get lock|locked by|transaction lock.*(unavailable|in progress)'; }
+is_locked() {
+  log_has 'Could not get lock|locked by|transaction lock.*(unavailable|in progress)' && cause=': another program has locked the package manager'
+}
+# apt-get advises --fix-broken if the installed packages are at fault, which no source can change.
+is_source_late() { log_has "$late_source" && ! log_has fix-broken && cause=': a package source has failed, and may be needed'; }
 
 is_installed() {
   for each; do
@@ -50,19 +54,25 @@ try_install() {
     : >"$log"
     "${manager}_refresh"
     if ! "${manager}_plan" "$@"; then
-      if is_locked || log_has "$late_source"; then return 1; else return "$fatal"; fi
+      if is_locked || is_source_late; then return 1; else return "$fatal"; fi
     fi
   fi
+  plan=$(cat "$log")
   check_plan "$@" || return "$fatal"
 
   : >"$log"
-  "${manager}_install" "$@" || other_error=$(tail -n 3 "$log")
+  if "${manager}_install" "$@"; then
+    is_installed "$@" && return
+    cause=': the package manager succeeded, but its database has no package of that name. Pass the exact name'
+    return "$fatal"
+  fi
+  other_error=$(tail -n 3 "$log")
   ! is_installed "$@" || return 0
   other_error=''
   ! is_locked || return 1
   log_has 'Failed to fetch|(Error downloading|Failed to download) packages' || return "$fatal"
   "${manager}_refresh"
-  if log_has "$late_source"; then return 1; else return "$doubtful"; fi
+  if is_source_late; then return 1; else return "$doubtful"; fi
 }
 
 # install_now WHAT REMEDY PACKAGE...
@@ -78,7 +88,13 @@ $other_error"
 install_packages() {
   missing=''
   for wanted in $packages; do
-    if is_installed "$wanted" </dev/null; then say "$wanted is already installed"; else missing="$missing $wanted"; fi
+    if is_installed "$wanted" </dev/null; then
+      say "$wanted is already installed"
+      # "apt-get autoremove" would remove a package that came as a dependency.
+      [ "$manager" != deb ] || apt-mark manual "${wanted%%=*}" </dev/null >/dev/null 2>&1 || true
+    else
+      missing="$missing $wanted"
+    fi
   done
   # shellcheck disable=SC2086 # Names have no spaces.
   [ -z "$missing" ] || install_now "${missing# }" 'Correct that or the name in --install, and try again' $missing

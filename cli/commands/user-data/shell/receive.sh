@@ -17,9 +17,10 @@ get_agent() {
   package=$directory/slipway-agent
   if [ -f "$0" ] && grep -qxF "$marker" "$0"; then exec <"$0"; fi
   say "receiving version $version of the agent"
-  LC_ALL=C sed "1,/^$marker\$/d" | base64 -d >"$package.$format" 2>/dev/null || check_disk || true
+  LC_ALL=C sed "1,/^$marker\$/d" | base64 -d >"$package.$format" 2>/dev/null || check_disk ||
+    fail "cannot receive the agent package$cause. Nothing was installed; free some space, or set TMPDIR"
   [ "$(digest <"$package.$format")" = "$expected" ] ||
-    fail "the agent package arrived incomplete or damaged, so nothing was installed$cause"
+    fail "the agent package arrived incomplete or damaged, so nothing was installed"
   # A 64-bit kernel can run a 32-bit system.
   [ "$format" != deb ] || [ "$(dpkg-deb --field "$package.deb" Architecture)" = "$(dpkg --print-architecture)" ] ||
     fail "the agent package is not for this $(dpkg --print-architecture) system, so nothing was installed"

@@ -1,10 +1,21 @@
 # shellcheck shell=sh
 # Implements the package manager's functions of install.sh with dnf and rpm.
 
-# shellcheck disable=SC2086 # The flags can be empty.
-run_dnf() { dnf "$@" --setopt=exit_on_lock=True $dnf_repositories $dnf_signature; }
+# Prints a package as dnf and rpm name it, which is NAME-VERSION for NAME=VERSION.
+rpm_name() { case $1 in [!/-]*=*) echo "${1%%=*}-${1#*=}" ;; *) printf '%s\n' "$1" ;; esac; }
 
-rpm_has() { rpm -q --quiet "$(echo "$1" | tr '=' -)" || rpm -q --quiet --whatprovides "$1"; }
+# The machine's settings could hide or colour the plan.
+run_dnf() {
+  for each; do shift; set -- "$@" "$(rpm_name "$each")"; done
+  # shellcheck disable=SC2086 # The flags can be empty.
+  dnf "$@" --setopt=exit_on_lock=True --setopt=debuglevel=2 --setopt=color=never $dnf_repositories $dnf_signature
+}
+
+# As for dnf, a provider counts only if no package has the name.
+rpm_has() {
+  rpm -q --quiet "$(rpm_name "$1")" && return
+  rpm -q --quiet --whatprovides "$1" && real=$(dnf -q --setopt=exit_on_lock=True repoquery "$1" 2>/dev/null) && [ -z "$real" ]
+}
 rpm_has_file() {
   name=$(rpm -qp --qf '%{NAME}' "$1") && installed=$(rpm -q --qf '%{VERSION}' "$name") &&
     [ "$(rpm --eval "%{lua:print(rpm.vercmp('$installed', '$(rpm -qp --qf '%{VERSION}' "$1")'))}")" != -1 ]

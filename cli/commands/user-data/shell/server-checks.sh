@@ -24,7 +24,12 @@ is_configured() {
 }
 
 # These print the installed packages that the plan in $log would replace or remove.
-deb_changes() { sed -En 's/^Inst ([^ :]+)[^ ]* \[.*/\1/p; s/^(Remv|Purg) ([^ :]+).*/\2/p' "$log"; }
+# A package that an interrupted dpkg has only partly unpacked must be installed again.
+deb_changes() {
+  sed -En 's/^Inst ([^ :]+)[^ ]* \[.*/\1/p; s/^(Remv|Purg) ([^ :]+).*/\2/p' "$log" | while read -r name; do
+    [ "$(dpkg-query -W -f '${db:Status-Status}' "$name")" = half-installed ] || echo "$name"
+  done
+}
 rpm_changes() {
   sed -En '/^(Upgrading|Downgrading|Removing)/,/^(Install|Skipping|Transaction)/s/^ ([^ ]+).*/\1/p; s/^ +replacing +([^ ]+).*/\1/p' "$log"
 }
@@ -34,10 +39,7 @@ rpm_changes() {
 check_plan() {
   changes=''
   for name in $("${manager}_changes" | sort -u); do
-    case "$manager slipway-agent= $*" in
-      *" $name="* | rpm*" $name-"[0-9]*) ;;
-      *) changes="$changes $name" ;;
-    esac
+    case " slipway-agent= $*" in *" $name="*) ;; *) changes="$changes $name" ;; esac
   done
   [ -n "$changes" ] || return 0
   : >"$log"

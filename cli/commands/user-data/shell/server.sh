@@ -17,6 +17,9 @@ await_result() {
 
 [ "$(id -u)" = 0 ] || fail 'this script needs root, so nothing was installed; pipe it to "sudo sh"'
 [ -d /run/systemd/system ] || fail 'this machine does not run systemd, so nothing was installed'
+# A masked unit is a link to /dev/null.
+[ ! -c /etc/systemd/system/slipway-agent.service ] ||
+  fail 'the agent is masked on this machine, so nothing was installed; first run: systemctl unmask slipway-agent'
 check_site_files
 find_manager
 

@@ -1,13 +1,14 @@
 # shellcheck shell=sh
 # Ends a shell that reads this script from a terminal, as with "ssh -tt". A terminal echoes its input, and so the token.
-# The next MiB is discarded without an echo, so that no other program reads it. The echo returns if that was all the input.
 
-if [ -t 0 ] && [ "${-#*[is]}" != "$-" ]; then
+set +vx
+case $-:$0 in *[is]*:* | *:/dev/stdin | *:/*/fd/0) reads_input=true ;; *) reads_input=false ;; esac
+if $reads_input && [ -t 0 ]; then
   trap - EXIT
   PATH=$PATH:/usr/bin:/bin
-  if saved=$(stty -g) && stty -echo -icanon min 0 time 10; then
-    [ "$(head -c 1048576 | wc -c)" = 1048576 ] || stty "$saved"
-  fi
+  saved=$(stty -g) && stty -echo -icanon min 0 time 20 || saved=''
   printf '\nslipway: %s\n' 'a terminal would show the token, so nothing was installed. Run ssh without -t, or copy the script to a file and run "sudo sh FILE"' >&2
+  # This discards the input until it pauses for two seconds. Otherwise another program could echo it, and sudo would hang.
+  if [ -n "$saved" ]; then cat >/dev/null; stty "$saved"; fi
   exit 1
 fi
