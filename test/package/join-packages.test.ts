@@ -60,8 +60,20 @@ describe.each(['deb', 'rpm'] as const)('with %s packages', (format) => {
     const server = await runningServer(format);
     server.offer({ ...webd('1'), provides: 'httpd, tool' }, tool);
     expect(await server.join(['--install', 'httpd'])).toMatchObject({ code: 0 });
-    expect((await server.join(['--install', 'httpd'])).output).toContain('httpd is already installed');
+    server.offer({ ...webd('2'), provides: 'httpd, tool' }, tool);
+    expect(await server.join(['--install', 'httpd'])).toMatchObject({ code: 0 });
     expect(await server.join(['--install', 'tool'])).toMatchObject({ code: 0 });
+    expect(server.installed()).toEqual({ ...agent, webd: '1', tool: '1' });
+  });
+
+  it('a provider does not stand in for a package whose source is late', extended, async () => {
+    const server = await runningServer(format);
+    server.install({ ...webd('1'), provides: 'tool' });
+    server.offer(tool);
+    if (format === 'rpm') server.sh('echo skip_if_unavailable=True >>/etc/yum.repos.d/mirror.repo');
+    Object.assign(server.fault, { status: 503, paths: /mirror/ });
+    const onRetry = () => Object.assign(server.fault, { status: 200 });
+    expect(await server.boot(['--install', 'tool'], { onRetry })).toMatchObject({ code: 0 });
     expect(server.installed()).toEqual({ ...agent, webd: '1', tool: '1' });
   });
 
@@ -294,7 +306,7 @@ describe.skipIf(!canRunServer('deb'))('with dpkg', () => {
     server.offer(tool);
     expect(await server.join(['--install', 'to.l'])).toMatchObject({
       code: 1,
-      output: expect.stringContaining('exact name'),
+      output: expect.stringContaining('to.l is not installed'),
     });
   });
 });

@@ -186,7 +186,7 @@ export async function runningServer(format: Format) {
     script,
     /** Writes a file that both the test and the server can read, and returns its path. */
     file(text: string): string {
-      const path = join(testFolder(), 'file');
+      const path = join(testFolder(), 'file-10:30');
       writeFileSync(path, text);
       return path;
     },

@@ -362,7 +362,7 @@ test.each(['cloud-config', 'shell'])('%s is compressed only if it would exceed 1
       machine.at('a.yaml'),
     );
   };
-  expect((await withHook(1_000)).out).toContain('apt-get');
+  expect((await machine.userData('--install', 'nginx', '--format', format)).out).toContain('apt-get');
   const { out, err } = await withHook(6_000);
   expect({ isSmall: out.length <= 16 * 1024, isReadable: out.includes('apt-get') }).toEqual({
     isSmall: true,

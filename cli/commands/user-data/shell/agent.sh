@@ -22,6 +22,10 @@ install_agent() {
     step 'cannot unpack the agent package' unpack_archive
     return
   fi
+  if has_package "$package.$format" </dev/null 2>/dev/null; then
+    say 'the agent is already installed'
+    return
+  fi
   # This keeps the package from starting the agent, whose first activation the script's own restart could interrupt.
   export SLIPWAY_UPGRADE_VERSION=
   install_now 'the agent package' 'Correct that, or use the .tar.gz, and try again' "$package.$format"

@@ -6,6 +6,8 @@
 #
 # deb.sh and rpm.sh each provide these functions, with their format as a prefix:
 #   has NAME, has_file FILE  succeed if the package is installed; for a file, in that version or a later one
+#   has_provider NAME        succeeds if an installed package provides the name
+#   lacks NAME               succeeds if no source has a package of that name
 #   prepare PACKAGE...       readies the package manager
 #   refresh                  updates the package lists
 #   plan PACKAGE...          prints what an installation would do, and fails if there is no way to do it
@@ -29,22 +31,28 @@ is_locked() {
   log_has 'Could not get lock|locked by|transaction lock.*(unavailable|in progress)' && cause=': another program has locked the package manager'
 }
 # apt-get advises --fix-broken if the installed packages are at fault, which no source can change.
-is_source_late() { log_has "$late_source" && ! log_has fix-broken && cause=': a package source has failed, and may be needed'; }
+is_source_late() { log_has "$late_source" && ! log_has fix-broken && cause=': a package source is unavailable'; }
 
-is_installed() {
-  for each; do
-    case $each in /*) "${manager}_has_file" "$each" ;; *) "${manager}_has" "$each" ;; esac || return
+has_package() { case $1 in /*) "${manager}_has_file" "$1" ;; *) "${manager}_has" "$1" ;; esac; }
+
+# As in the package managers, a provider counts only if no package has the name. On failure, $wanted is the missing one.
+are_installed() {
+  for wanted; do
+    has_package "$wanted" || { "${manager}_has_provider" "$wanted" && "${manager}_lacks" "$wanted"; } || return
   done
 }
 
 # Each stage clears the log, so that only its own messages decide.
 try_install() {
-  is_installed "$@" || "${manager}_prepare" "$@"
-  ! is_locked || return 1
+  "${manager}_prepare" "$@"
   for wanted; do
     shift
-    is_installed "$wanted" || set -- "$@" "$wanted"
+    ! has_package "$wanted" || continue
+    # Only current lists can show that no package has the name.
+    if "${manager}_has_provider" "$wanted"; then "${manager}_refresh"; fi
+    are_installed "$wanted" || set -- "$@" "$wanted"
   done
+  if is_locked || is_source_late; then return 1; fi
   [ $# != 0 ] || return 0
 
   # A machine's package lists are often missing or out of date.
@@ -62,12 +70,12 @@ try_install() {
 
   : >"$log"
   if "${manager}_install" "$@"; then
-    is_installed "$@" && return
-    cause=': the package manager succeeded, but its database has no package of that name. Pass the exact name'
+    are_installed "$@" && return
+    cause=": the package manager succeeded, but $wanted is not installed. See its output above, and check the name"
     return "$fatal"
   fi
   other_error=$(tail -n 3 "$log")
-  ! is_installed "$@" || return 0
+  ! are_installed "$@" || return 0
   other_error=''
   ! is_locked || return 1
   log_has 'Failed to fetch|(Error downloading|Failed to download) packages' || return "$fatal"
@@ -88,7 +96,7 @@ $other_error"
 install_packages() {
   missing=''
   for wanted in $packages; do
-    if is_installed "$wanted" </dev/null; then
+    if has_package "$wanted" </dev/null; then
       say "$wanted is already installed"
       # "apt-get autoremove" would remove a package that came as a dependency.
       [ "$manager" != deb ] || apt-mark manual "${wanted%%=*}" </dev/null >/dev/null 2>&1 || true

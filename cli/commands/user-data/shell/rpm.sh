@@ -11,11 +11,9 @@ run_dnf() {
   dnf "$@" --setopt=exit_on_lock=True --setopt=debuglevel=2 --setopt=color=never $dnf_repositories $dnf_signature
 }
 
-# As for dnf, a provider counts only if no package has the name.
-rpm_has() {
-  rpm -q --quiet "$(rpm_name "$1")" && return
-  rpm -q --quiet --whatprovides "$1" && real=$(dnf -q --setopt=exit_on_lock=True repoquery "$1" 2>/dev/null) && [ -z "$real" ]
-}
+rpm_has() { rpm -q --quiet "$(rpm_name "$1")"; }
+rpm_has_provider() { rpm -q --quiet --whatprovides "$1"; }
+rpm_lacks() { found=$(run_dnf repoquery "$1") && [ -z "$found" ]; }
 rpm_has_file() {
   name=$(rpm -qp --qf '%{NAME}' "$1") && installed=$(rpm -q --qf '%{VERSION}' "$name") &&
     [ "$(rpm --eval "%{lua:print(rpm.vercmp('$installed', '$(rpm -qp --qf '%{VERSION}' "$1")'))}")" != -1 ]

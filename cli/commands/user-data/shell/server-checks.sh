@@ -26,7 +26,8 @@ is_configured() {
 # These print the installed packages that the plan in $log would replace or remove.
 # A package that an interrupted dpkg has only partly unpacked must be installed again.
 deb_changes() {
-  sed -En 's/^Inst ([^ :]+)[^ ]* \[.*/\1/p; s/^(Remv|Purg) ([^ :]+).*/\2/p' "$log" | while read -r name; do
+  sed -En 's/^(Remv|Purg) ([^ :]+).*/\2/p' "$log"
+  sed -En 's/^Inst ([^ :]+)[^ ]* \[.*/\1/p' "$log" | while read -r name; do
     [ "$(dpkg-query -W -f '${db:Status-Status}' "$name")" = half-installed ] || echo "$name"
   done
 }
@@ -37,9 +38,9 @@ rpm_changes() {
 # An upgrade or a removal can interrupt a service. The plan may change only the agent, and a package that --install names
 # with its version.
 check_plan() {
-  changes=''
+  changes='' permitted=$(echo " slipway-agent= $*" | sed -E 's/:[a-z0-9]+=/=/g')
   for name in $("${manager}_changes" | sort -u); do
-    case " slipway-agent= $*" in *" $name="*) ;; *) changes="$changes $name" ;; esac
+    case $permitted in *" $name="*) ;; *) changes="$changes $name" ;; esac
   done
   [ -n "$changes" ] || return 0
   : >"$log"

@@ -1,8 +1,10 @@
 # shellcheck shell=sh
 # Ends a shell that reads this script from a terminal, as with "ssh -tt". A terminal echoes its input, and so the token.
 
+# These two options would print the token too.
 set +vx
-case $-:$0 in *[is]*:* | *:/dev/stdin | *:/*/fd/0) reads_input=true ;; *) reads_input=false ;; esac
+case $- in *[is]*) reads_input=true ;; *) reads_input=false ;; esac
+case $0 in /dev/stdin | /*/fd/0) reads_input=true ;; esac
 if $reads_input && [ -t 0 ]; then
   trap - EXIT
   PATH=$PATH:/usr/bin:/bin
