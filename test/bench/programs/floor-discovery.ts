@@ -26,7 +26,8 @@ import { verifyReport, verifyStreamProof } from '../../../shared/trust/report-en
 import { type FloorEvent, floorService, startFloor } from '../site/floor.js';
 
 /** Discovery's defaults. */
-const heartbeatMs = 15_000;
+/** As in a site from `slipway init`. */
+const heartbeatMs = 45_000;
 const reportIntervalMs = 10_000;
 const checkInIntervalMs = 300_000;
 const maxReportsPerSecond = 500;
