@@ -217,13 +217,18 @@ describe.skipIf(!canRunServer('deb'))('with dpkg', () => {
     expect(server.installed()).toEqual({ ...agent, tool: '1' });
   });
 
-  test("the agent's installation runs no script of another package", extended, async () => {
+  test("another package's script runs only for --install, and with a warning", extended, async () => {
     const server = await runningServer('deb');
     server.sh(
       `dpkg --unpack ${testPackage('deb', { ...webd('2'), script: 'touch /run/restarted' }, testFolder())}`,
     );
     expect(await server.join()).toMatchObject({ code: 0 });
     expect(server.sh('ls /run')).not.toContain('restarted');
+    server.offer(tool);
+    expect(await server.join(['--install', 'tool'])).toMatchObject({
+      code: 0,
+      output: expect.stringContaining('unconfigured packages: webd\n'),
+    });
   });
 
   test('a package that dpkg was unpacking is installed again', extended, async () => {

@@ -1,4 +1,4 @@
-// Describes what a node's script does.
+// Defines the inputs from which a node's script is built.
 
 import type { HttpProxy } from '../../../shared/agent/call-home/connect-proxy.js';
 import type { AgentPackage } from './agent-packages.js';

@@ -33,3 +33,9 @@ deb_install() {
     *) apt_get install "$@" ;;
   esac
 }
+
+# apt-get has no option to skip these packages, and their scripts can restart a service.
+warn_of_unconfigured() {
+  unconfigured=$(dpkg-query -W -f '${db:Status-Abbrev}${Package}\n' </dev/null | sed -n 's/^.[UF]. */ /p' | tr -d '\n')
+  [ -z "$unconfigured" ] || say "warning: apt-get will also run the scripts of these unconfigured packages:$unconfigured"
+}

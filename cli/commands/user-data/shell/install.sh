@@ -104,6 +104,8 @@ install_packages() {
       missing="$missing $wanted"
     fi
   done
+  [ -n "$missing" ] || return 0
+  [ "$manager" != deb ] || warn_of_unconfigured
   # shellcheck disable=SC2086 # Names have no spaces.
-  [ -z "$missing" ] || install_now "${missing# }" 'Correct that or the name in --install, and try again' $missing
+  install_now "${missing# }" 'Correct that or the name in --install, and try again' $missing
 }
