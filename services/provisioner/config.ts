@@ -310,7 +310,9 @@ const fields = {
       pki: flag().default(false).describe('Have each node generate a key and a CSR for the helper to sign.'),
       upgrades: flag()
         .default(false)
-        .describe("Upgrade a node to the version in the helper's `upgrade` before configuring it."),
+        .describe(
+          'Upgrade a node to the version that its profile or the helper names in `upgrade`, before configuring it.',
+        ),
       files: flag()
         .default(false)
         .describe(
