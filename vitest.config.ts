@@ -50,7 +50,7 @@ export default defineConfig({
     projects: [
       project(
         'unit',
-        ['{services,shared,client,cli}/**/*.test.ts', 'test/{support,check,bench}/**/*.test.ts'],
+        ['{services,shared,client,cli}/**/*.test.ts', 'test/{support,check,bench,docs}/**/*.test.ts'],
         {
           ...sharedProcess,
           exclude: slowUnitTests,
