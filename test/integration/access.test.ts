@@ -214,7 +214,7 @@ test('the access rules of the services match the table', () => {
   ] as const) {
     for (const [name, requirement] of Object.entries(access)) given[`${service}/${name}`] = requirement;
   }
-  for (const [path, { access }] of rpcs) given[path.slice(1)] = access;
+  for (const [path, { permission }] of rpcs) given[path.slice(1)] = permission.access;
   const listed = Object.entries(table).map(([path, requirement]) => [
     path,
     typeof requirement === 'string' ? 'OPEN' : requirement,

@@ -20,6 +20,7 @@ import { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/
 import { WebhookServiceService } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import type { Access } from '../../../shared/grpc/server/access.js';
 import type { MethodLimits } from '../../../shared/grpc/server/call-limits.js';
+import type { Permission } from '../../../shared/grpc/server/permission.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { maxRolloutRequestBytes } from '../../../shared/model/rollout-limits.js';
 import { refusalReaders } from '../../../shared/refusals/refusal-service.js';
@@ -56,7 +57,7 @@ export type Route<Request, Response = unknown> =
     };
 
 interface Rpc<Request = never, Response = unknown> {
-  readonly access: Access;
+  readonly permission: Permission;
   readonly limits?: MethodLimits;
   readonly route: Route<Request, Response>;
 }
@@ -78,6 +79,48 @@ const readers = ['viewer', 'operator'] as const;
 const operators = ['operator'] as const;
 const admins = ['admin'] as const;
 
+/** The manual shows each of these with its roles and RPCs. An admin also has the operator role. */
+const may = {
+  readFleet: {
+    access: readers,
+    allows: 'Read the status, the nodes, their facts and the names of their files',
+  },
+  readHistory: {
+    access: readers,
+    allows: 'Read events, rollouts, changes, the history of revisions and the state of webhooks',
+  },
+  readAccess: { access: readers, allows: 'List bound names, pending machines, operators and the CAs' },
+  listRefusals: { access: refusalReaders, allows: 'List the refused machines' },
+  controlSite: {
+    access: operators,
+    allows: 'Pause and resume the site, forget a cluster member, and test or advance a webhook',
+  },
+  controlNodes: { access: operators, allows: 'Provision, update, restart and shut down nodes' },
+  controlRollouts: { access: operators, allows: 'Start, stop and resume rollouts, and stop a change' },
+  inspectContent: {
+    access: operators,
+    allows: "Plan, test the helper, and read the nodes' inputs and the published profiles",
+  },
+  manageNames: {
+    access: operators,
+    allows: 'Approve, retire and forget names, open enrolment, and read a join rule',
+  },
+  manageOperators: {
+    access: operators,
+    allows: "Record operators' certificates, and revoke any of them, including an admin's",
+  },
+  rotateCas: { access: operators, allows: 'Check the services and start the renewals in a CA rotation' },
+  backUp: { access: operators, allows: 'Export the whole store for a backup' },
+  publish: { access: admins, allows: 'Publish profiles, and apply and undo changes' },
+  manageSecrets: { access: admins, allows: 'Set, list and delete stored secrets' },
+  manageTokens: { access: admins, allows: 'Create user data, and issue, list and revoke tokens' },
+  readHookOutput: { access: admins, allows: "Read a hook's withheld output, which can contain secrets" },
+  callMember: {
+    access: ['provisioner'],
+    allows: "Call another member of the cluster. This also needs that member's token from the database",
+  },
+} satisfies Record<string, Permission>;
+
 /** Each watch buffers up to about 100 kB while its subscriber is not reading. */
 export const maxWatches = 1000;
 /** A reply that is not being read holds up to 1 MiB. */
@@ -96,131 +139,163 @@ const webhook = { about: 'webhook', identity: ({ name }: { readonly name: string
 /** By path. */
 export const rpcs: ReadonlyMap<string, Rpc> = new Map([
   ...declare(ProvisionerServiceService, {
-    getStatus: { access: readers, route: { to: 'ALL', merge: 'STATUS' } },
-    listHosts: { access: readers, limits: paged, route: { to: 'ALL', merge: 'HOSTS' } },
+    getStatus: { permission: may.readFleet, route: { to: 'ALL', merge: 'STATUS' } },
+    listHosts: { permission: may.readFleet, limits: paged, route: { to: 'ALL', merge: 'HOSTS' } },
     getHost: {
-      access: readers,
+      permission: may.readFleet,
       route: {
         ...read,
         label: ({ host, ...rest }, owner) => ({ ...rest, host: host && { ...host, owner } }),
       },
     },
-    pause: { access: operators, route: { to: 'ALL', merge: 'PAUSE' } },
-    resume: { access: operators, route: { to: 'ALL', merge: 'PAUSE' } },
-    provisionHost: { access: operators, limits: dialling, route: change },
-    reprovisionHost: { access: operators, limits: dialling, route: change },
-    forgetMember: { access: operators, route: any },
-    releaseHost: { access: operators, route: change },
+    pause: { permission: may.controlSite, route: { to: 'ALL', merge: 'PAUSE' } },
+    resume: { permission: may.controlSite, route: { to: 'ALL', merge: 'PAUSE' } },
+    provisionHost: { permission: may.controlNodes, limits: dialling, route: change },
+    reprovisionHost: { permission: may.controlNodes, limits: dialling, route: change },
+    forgetMember: { permission: may.controlSite, route: any },
+    releaseHost: { permission: may.controlNodes, route: change },
     testHelper: {
-      access: operators,
+      permission: may.inspectContent,
       route: { ...read, identity: ({ input }) => (input?.$case === 'identity' ? input.value : undefined) },
     },
   }),
   ...declare(FleetServiceService, {
-    listNodeRecords: { access: readers, limits: paged, route: any },
-    getFleetTotals: { access: readers, limits: paged, route: any },
-    getFleetHealth: { access: readers, limits: paged, route: any },
-    restartNode: { access: operators, limits: dialling, route: change },
-    shutdownNode: { access: operators, limits: dialling, route: change },
-    updateNode: { access: operators, limits: dialling, route: change },
-    cancelUpdate: { access: operators, limits: dialling, route: change },
-    getHookOutput: { access: admins, limits: dialling, route: change },
+    listNodeRecords: { permission: may.readFleet, limits: paged, route: any },
+    getFleetTotals: { permission: may.readFleet, limits: paged, route: any },
+    getFleetHealth: { permission: may.readFleet, limits: paged, route: any },
+    restartNode: { permission: may.controlNodes, limits: dialling, route: change },
+    shutdownNode: { permission: may.controlNodes, limits: dialling, route: change },
+    updateNode: { permission: may.controlNodes, limits: dialling, route: change },
+    cancelUpdate: { permission: may.controlNodes, limits: dialling, route: change },
+    getHookOutput: { permission: may.readHookOutput, limits: dialling, route: change },
   }),
   ...declare(InspectionServiceService, {
-    listNodeProblems: { access: readers, limits: paged, route: { to: 'ALL', merge: 'PROBLEMS' } },
-    getDelivery: { access: readers, limits: paged, route: any },
-    listProfileInputs: { access: operators, limits: { maxCalls: 16 }, route: any },
+    listNodeProblems: { permission: may.readFleet, limits: paged, route: { to: 'ALL', merge: 'PROBLEMS' } },
+    getDelivery: { permission: may.readFleet, limits: paged, route: any },
+    listProfileInputs: { permission: may.inspectContent, limits: { maxCalls: 16 }, route: any },
   }),
   ...declare(BackupServiceService, {
-    exportStore: { access: operators, limits: { maxCalls: 4 }, route: any },
-    recordBackup: { access: operators, limits: { maxCalls: 4 }, route: any },
+    exportStore: { permission: may.backUp, limits: { maxCalls: 4 }, route: any },
+    recordBackup: { permission: may.backUp, limits: { maxCalls: 4 }, route: any },
   }),
   ...declare(PlanServiceService, {
-    planNodes: { access: operators, limits: { maxCalls: 16 }, route: any },
+    planNodes: { permission: may.inspectContent, limits: { maxCalls: 16 }, route: any },
   }),
   ...declare(RevisionServiceService, {
-    listRevisions: { access: readers, limits: paged, route: any },
-    getRevisionFiles: { access: operators, limits: { maxCalls: 8 }, route: any },
-    proposeRevision: { access: admins, limits: revisionUpload, route: any },
-    planCandidate: { access: admins, limits: { maxCalls: 16 }, route: any },
-    publishRevision: { access: admins, limits: { maxCalls: 16, maxRequestBytes: 64 << 10 }, route: any },
+    listRevisions: { permission: may.readHistory, limits: paged, route: any },
+    getRevisionFiles: { permission: may.inspectContent, limits: { maxCalls: 8 }, route: any },
+    proposeRevision: { permission: may.publish, limits: revisionUpload, route: any },
+    planCandidate: { permission: may.publish, limits: { maxCalls: 16 }, route: any },
+    publishRevision: {
+      permission: may.publish,
+      limits: { maxCalls: 16, maxRequestBytes: 64 << 10 },
+      route: any,
+    },
   }),
   ...declare(ChangeServiceService, {
-    proposeUndo: { access: admins, limits: { maxCalls: 8, maxRequestBytes: 64 << 10 }, route: any },
-    planChange: { access: admins, limits: changeRequest, route: any },
-    applyChange: { access: admins, limits: changeRequest, route: any },
-    getChange: { access: readers, limits: paged, route: any },
-    listChanges: { access: readers, limits: paged, route: any },
-    stopChange: { access: operators, limits: dialling, route: any },
+    proposeUndo: { permission: may.publish, limits: { maxCalls: 8, maxRequestBytes: 64 << 10 }, route: any },
+    planChange: { permission: may.publish, limits: changeRequest, route: any },
+    applyChange: { permission: may.publish, limits: changeRequest, route: any },
+    getChange: { permission: may.readHistory, limits: paged, route: any },
+    listChanges: { permission: may.readHistory, limits: paged, route: any },
+    stopChange: { permission: may.controlRollouts, limits: dialling, route: any },
   }),
   ...declare(SecretServiceService, {
-    setSecret: { access: admins, limits: { maxCalls: 32, maxRequestBytes: 512 << 10 }, route: any },
-    listSecrets: { access: admins, limits: paged, route: any },
-    deleteSecret: { access: admins, limits: dialling, route: any },
+    setSecret: {
+      permission: may.manageSecrets,
+      limits: { maxCalls: 32, maxRequestBytes: 512 << 10 },
+      route: any,
+    },
+    listSecrets: { permission: may.manageSecrets, limits: paged, route: any },
+    deleteSecret: { permission: may.manageSecrets, limits: dialling, route: any },
   }),
   ...declare(AuthorityServiceService, {
-    getAuthorities: { access: readers, limits: paged, route: any },
+    getAuthorities: { permission: may.readAccess, limits: paged, route: any },
     listServiceAuthorities: {
-      access: operators,
+      permission: may.rotateCas,
       limits: { maxCalls: 16 },
       route: { to: 'ALL', merge: 'AUTHORITIES' },
     },
-    approveAuthorities: { access: operators, limits: dialling, route: any },
+    approveAuthorities: { permission: may.rotateCas, limits: dialling, route: any },
   }),
   ...declare(RolloutServiceService, {
     startRollout: {
-      access: operators,
+      permission: may.controlRollouts,
       limits: { maxCalls: 64, maxRequestBytes: maxRolloutRequestBytes },
       route: any,
     },
-    uploadRollout: { access: operators, limits: { maxCalls: 64 }, route: any },
-    getRollout: { access: readers, limits: paged, route: any },
-    listRollouts: { access: readers, limits: paged, route: any },
-    listUntouchedNodes: { access: readers, limits: paged, route: any },
-    stopRollout: { access: operators, limits: dialling, route: any },
-    resumeRollout: { access: operators, limits: dialling, route: any },
+    uploadRollout: { permission: may.controlRollouts, limits: { maxCalls: 64 }, route: any },
+    getRollout: { permission: may.readHistory, limits: paged, route: any },
+    listRollouts: { permission: may.readHistory, limits: paged, route: any },
+    listUntouchedNodes: { permission: may.readHistory, limits: paged, route: any },
+    stopRollout: { permission: may.controlRollouts, limits: dialling, route: any },
+    resumeRollout: { permission: may.controlRollouts, limits: dialling, route: any },
   }),
   ...declare(IdentityServiceService, {
-    listIdentities: { access: readers, limits: paged, route: any },
-    listPendingMachines: { access: readers, limits: paged, route: { to: 'ALL', merge: 'PENDING' } },
-    approveIdentity: { access: operators, limits: dialling, route: change },
-    retireIdentity: { access: operators, limits: dialling, route: change },
-    forgetIdentity: { access: operators, limits: dialling, route: change },
-    allowRebind: { access: operators, limits: dialling, route: change },
-    openEnrolment: { access: operators, limits: dialling, route: any },
+    listIdentities: { permission: may.readAccess, limits: paged, route: any },
+    listPendingMachines: {
+      permission: may.readAccess,
+      limits: paged,
+      route: { to: 'ALL', merge: 'PENDING' },
+    },
+    approveIdentity: { permission: may.manageNames, limits: dialling, route: change },
+    retireIdentity: { permission: may.manageNames, limits: dialling, route: change },
+    forgetIdentity: { permission: may.manageNames, limits: dialling, route: change },
+    allowRebind: { permission: may.manageNames, limits: dialling, route: change },
+    openEnrolment: { permission: may.manageNames, limits: dialling, route: any },
   }),
   ...declare(OperatorServiceService, {
-    revokeOperator: { access: operators, limits: dialling, route: { to: 'ALL', merge: 'REVOKE' } },
-    listRevokedOperators: { access: readers, limits: paged, route: any },
-    listOperators: { access: readers, limits: paged, route: { to: 'ALL', merge: 'OPERATORS' } },
-    recordOperators: { access: operators, limits: { maxCalls: 16, maxRequestBytes: 1 << 20 }, route: any },
+    revokeOperator: {
+      permission: may.manageOperators,
+      limits: dialling,
+      route: { to: 'ALL', merge: 'REVOKE' },
+    },
+    listRevokedOperators: { permission: may.readAccess, limits: paged, route: any },
+    listOperators: { permission: may.readAccess, limits: paged, route: { to: 'ALL', merge: 'OPERATORS' } },
+    recordOperators: {
+      permission: may.manageOperators,
+      limits: { maxCalls: 16, maxRequestBytes: 1 << 20 },
+      route: any,
+    },
   }),
   ...declare(TokenServiceService, {
-    getNodeSettings: { access: admins, route: any },
-    getJoinRule: { access: operators, limits: dialling, route: any },
-    issueToken: { access: admins, limits: dialling, route: any },
-    listTokens: { access: admins, limits: paged, route: any },
-    revokeTokens: { access: admins, limits: dialling, route: { to: 'ALL', merge: 'REVOKE' } },
+    getNodeSettings: { permission: may.manageTokens, route: any },
+    getJoinRule: { permission: may.manageNames, limits: dialling, route: any },
+    issueToken: { permission: may.manageTokens, limits: dialling, route: any },
+    listTokens: { permission: may.manageTokens, limits: paged, route: any },
+    revokeTokens: { permission: may.manageTokens, limits: dialling, route: { to: 'ALL', merge: 'REVOKE' } },
   }),
   ...declare(ProvisioningEventServiceService, {
-    watchEvents: { access: readers, limits: { maxCalls: maxWatches, reason: 'WATCHES_LIMIT' }, route: any },
-    listEvents: { access: readers, limits: paged, route: any },
+    watchEvents: {
+      permission: may.readHistory,
+      limits: { maxCalls: maxWatches, reason: 'WATCHES_LIMIT' },
+      route: any,
+    },
+    listEvents: { permission: may.readHistory, limits: paged, route: any },
   }),
   ...declare(WebhookServiceService, {
-    listWebhooks: { access: readers, limits: paged, route: { to: 'ALL', merge: 'WEBHOOKS' } },
+    listWebhooks: { permission: may.readHistory, limits: paged, route: { to: 'ALL', merge: 'WEBHOOKS' } },
     // Each test opens a connection to a receiver.
-    testWebhook: { access: operators, limits: { maxCalls: 16 }, route: { ...read, ...webhook } },
-    skipWebhookEvent: { access: operators, route: { ...change, ...webhook } },
+    testWebhook: { permission: may.controlSite, limits: { maxCalls: 16 }, route: { ...read, ...webhook } },
+    skipWebhookEvent: { permission: may.controlSite, route: { ...change, ...webhook } },
   }),
-  ...declare(RefusalServiceService, { listRefusals: { access: refusalReaders, route: read } }),
+  ...declare(RefusalServiceService, { listRefusals: { permission: may.listRefusals, route: read } }),
   ...declare(PeerServiceService, {
     // The member that forwards a call has applied that RPC's own limits.
-    forward: { access: ['provisioner'], limits: { maxCalls: 1024, maxRequestBytes: 128 << 10 }, route: any },
-    getSettings: { access: ['provisioner'], route: any },
-    planShare: { access: ['provisioner'], limits: { maxCalls: 256, maxRequestBytes: 1 << 20 }, route: any },
-    loadCandidate: { access: ['provisioner'], limits: revisionUpload, route: any },
+    forward: {
+      permission: may.callMember,
+      limits: { maxCalls: 1024, maxRequestBytes: 128 << 10 },
+      route: any,
+    },
+    getSettings: { permission: may.callMember, route: any },
+    planShare: {
+      permission: may.callMember,
+      limits: { maxCalls: 256, maxRequestBytes: 1 << 20 },
+      route: any,
+    },
+    loadCandidate: { permission: may.callMember, limits: revisionUpload, route: any },
     surveyNodes: {
-      access: ['provisioner'],
+      permission: may.callMember,
       limits: { maxCalls: 1024, maxRequestBytes: 2 << 20 },
       route: any,
     },
@@ -235,8 +310,9 @@ export function served(
   const access: Record<string, Access> = {};
   const limits: Record<string, MethodLimits> = {};
   for (const { path } of Object.values(definition)) {
-    const [name, rpc] = [path.slice(path.lastIndexOf('/') + 1), rpcs.get(path)];
-    if (rpc !== undefined) access[name] = rpc.access;
+    const name = path.slice(path.lastIndexOf('/') + 1);
+    const rpc = rpcs.get(path);
+    if (rpc !== undefined) access[name] = rpc.permission.access;
     if (rpc?.limits !== undefined) limits[name] = rpc.limits;
   }
   return { definition, implementation, access, limits };
