@@ -43,7 +43,7 @@ import type { KeyRefusals } from './key-refusals.js';
 import { checkProofs, checkTokenRule, isFailedProof, type ProofPolicy, requestProof } from './proofs.js';
 import { deferral, ProofDueError, RejectedError, toRejection, waitsForOperator } from './rejections.js';
 import type { Reservations } from './reservations.js';
-import { hasUse, spendUse } from './token-uses.js';
+import { describeExhaustion, hasUse, spendUse } from './token-uses.js';
 
 export interface EnrollerOptions extends ProofPolicy, Pick<Runtime, 'clock' | 'events'> {
   /** Undefined if nodes need no token. */
@@ -293,15 +293,15 @@ export class Enroller implements RunBindings {
     const { bindings, store, enrolmentSwitch, verifyStore } = this.#options;
     const reject = (reason: RejectedError['reason'], message: string) =>
       new RejectedError({ reason, message });
-    const exhausted = () => reject('TOKEN_EXHAUSTED', `the token's limit of ${claims.maxUses} is reached`);
+    const exhausted = async () => reject('TOKEN_EXHAUSTED', await describeExhaustion(store, claims));
     if (isNewName && bindings.isFull) throw reject('BINDINGS_LIMIT', bindingsLimitMessage);
-    if (!(await hasUse(store, claims, node))) throw exhausted();
+    if (!(await hasUse(store, claims, node))) throw await exhausted();
     if (claims.requiresApproval)
       throw reject('APPROVAL_REQUIRED', `the node key ${node.nodeKey} waits for an operator's approval`);
     await verifyStore();
     if (!(await enrolmentSwitch.allows()))
       throw reject('ENROLMENT_CLOSED', enrolmentClosures[enrolmentSwitch.closure ?? 'RESTORED']);
-    if (!(await spendUse(store, claims, node))) throw exhausted();
+    if (!(await spendUse(store, claims, node))) throw await exhausted();
   }
 }
 

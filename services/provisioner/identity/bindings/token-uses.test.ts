@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { machine } from '../../../../test/support/harnesses/node-keys-harness.js';
 import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { hasUse, pruneUses, spendUse } from './token-uses.js';
+import { describeExhaustion, hasUse, pruneUses, spendUse } from './token-uses.js';
 
 const day = 86_400;
 const [node, other] = [machine('n1', 1), machine('n2', 2)];
@@ -21,6 +21,16 @@ test('deletes the uses and the counter of a token a day after its expiry, and no
   expect(await store.count('uses')).toBe(3);
   expect(store.contents().counters.map(({ key }) => key)).toEqual(['token a', 'token c']);
   expect(await hasUse(store, token('a', day + 1), node)).toBe(true);
+});
+
+test('blames the clock only for a token whose uses may have been deleted', async () => {
+  const store = new MemoryKeyedStore();
+  const [pruned, later] = [token('a', 365 * day, 0, 40), token('b', 2 * day, day)];
+  await spendUse(store, pruned, node);
+  await pruneUses(store, 3_000 * day * 1000);
+  await spendUse(store, later, node);
+  expect(await describeExhaustion(store, pruned)).toContain('clock was ahead');
+  expect(await describeExhaustion(store, later)).toBe("the token's limit of 1 is reached");
 });
 
 test('a clock that was years ahead refunds no use, and blocks no later token', async () => {

@@ -1,5 +1,10 @@
 // Counts the uses of limited tokens. A use belongs to one name and key until the token has expired, so that
 // a retry is free whatever has happened to the binding.
+//
+// A token's uses are deleted a day after it expires, and the token counts as exhausted from then on. The store keeps
+// only the latest times of all such tokens, so every token that is no newer counts as exhausted too. If the
+// provisioner's clock was once set days ahead, that can include valid tokens. Tokens that are created afterwards
+// work.
 
 import * as z from 'zod';
 import type { ProvisioningClaims } from '../../../../shared/trust/provisioning-token.js';
@@ -36,6 +41,13 @@ export async function hasUse(store: KeyedStore, token: Token, node: Applicant): 
   if (await mayBePruned(store, token)) return false;
   if ((await store.used(counterOf(token))) < token.maxUses) return true;
   return (await store.get(space, keyOf(token, node))) !== undefined;
+}
+
+/** Returns why a token has no use left. @throws the store's error */
+export async function describeExhaustion(store: KeyedStore, token: Token): Promise<string> {
+  return (await mayBePruned(store, token))
+    ? "the token counts as used up, because its count of uses may have been deleted while the provisioner's clock was ahead; create a new token"
+    : `the token's limit of ${token.maxUses} is reached`;
 }
 
 /** Returns how many uses of a token are spent. @throws the store's error */
