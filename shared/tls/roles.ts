@@ -6,7 +6,7 @@ import { loadRe2 } from '../on-demand-libraries.js';
 
 /**
  * A viewer can watch and list. An operator can also use control commands. An admin is an operator who can also change
- * what nodes receive, and admit machines. A provisioner can watch nodes and request discovery cycles.
+ * what nodes receive, and issue tokens. A provisioner can watch nodes and request discovery cycles.
  */
 export const roles = ['viewer', 'operator', 'admin', 'provisioner'] as const;
 

@@ -1,4 +1,13 @@
 // Decides whether the running services are ready for the next step in a rotation of the site CA. It does no I/O.
+//
+// One provisioner reports for the other members and the discovery instances. Each service must have the latest CA
+// statement, and:
+// - before the switch, it must trust the new site CA;
+// - before the drop, it must no longer present a certificate from the old one, as a server or as a client;
+// - before the end, it must no longer trust the old one.
+//
+// A member that is down causes only a warning. A service that cannot be reached delays the step, unless the operator
+// passes --skip-unreachable.
 
 import {
   type ServiceAuthorities,

@@ -1,4 +1,7 @@
 // Decides the next step of a rotation from the site's files, the services' CAs and the nodes. It does no I/O.
+//
+// A step waits until the services have loaded the site's files, and then until every node has the last CA statement
+// and certificates from the loaded CAs. Retired, refused and skipped nodes do not count.
 
 import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.js';
 import type { GetAuthoritiesResponse } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';

@@ -1,4 +1,9 @@
 // Writes a copy of each CA's approval into the site. The provisioner repairs an older store from it.
+//
+// A changed CA file starts no renewals until `ca rotate` has approved the CA in the provisioner's store. A restore of
+// an older store would undo that, so the command also saves `node-ca-approval.json` and `ssh-ca-approval.json` beside
+// the CAs' keys. The provisioner ignores such a file if it is damaged, is larger than 1 MiB, or approves a CA that
+// the provisioner has not loaded.
 
 import {
   type Approvals,

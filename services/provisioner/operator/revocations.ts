@@ -1,5 +1,8 @@
 // Keeps the revoked operator keys or tokens the same in this process, the keyed store and discovery. The set only grows,
 // so merging in both directions also covers an outage or a restore of the store.
+//
+// A member that was down loads the revocations when it starts, and a running member writes back those that the
+// database has lost.
 
 import * as z from 'zod';
 import { waitAtMost } from '../../../shared/async/clock.js';

@@ -1,4 +1,6 @@
 // Verifies the certificate of an endorsement key against the manufacturers' CAs.
+//
+// The TPM may supply intermediates, but never a root: the chain must reach a certificate in `attestation.tpm_ca`.
 
 import { type KeyObject, X509Certificate } from 'node:crypto';
 import { isSelfSigned } from '../../../../shared/tls/certificate-chain.js';

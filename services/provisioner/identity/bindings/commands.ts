@@ -1,4 +1,6 @@
 // Executes an operator's commands for names: approve, retire, forget, allow a rebind, and open enrolment.
+//
+// Approving and opening need `node_keys`. Retiring and forgetting work with every value of that setting.
 
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';

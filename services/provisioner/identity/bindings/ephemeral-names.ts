@@ -1,5 +1,21 @@
 // Measures the silence of ephemeral nodes, and forgets their names. Only time in which a report would have arrived
 // counts, by the monotonic clock.
+//
+// A name is forgotten once it has been silent for its token's duration, and has also missed four check-ins. Silence
+// does not count while discovery or the database is down, provisioning is paused, or enrolment is closed. After such
+// an outage, or a restart of this process, a silent name must miss four check-ins again, and each then counts as at
+// least 20 minutes. A brief reconnection to the same discovery processes takes back only one missed check-in.
+//
+// If no machine reports at all, either the fleet has scaled to zero or the network has failed. The provisioner
+// assumes a network failure, and stops counting, if any of these is true:
+// - The site has an enrolled, confirmed node that is not ephemeral.
+// - Ten or more ephemeral nodes fell silent without reporting that they were shutting down.
+// - One ephemeral node fell silent in that way, and its token has expired, so that it could not enrol again.
+//
+// For example, if a site's last three runners shut down cleanly, their names are forgotten on time. If twelve vanish
+// together, their names stay until some machine reports again.
+//
+// Retired names, static targets, approved replacements and confirmed nodes without a node key are never forgotten.
 
 import { repeat } from '../../../../shared/async/repeat.js';
 import { messageOf } from '../../../../shared/errors.js';

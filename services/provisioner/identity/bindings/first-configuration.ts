@@ -1,4 +1,13 @@
 // Decides whether a revoked token stops a machine that has its name, but has not received its first configuration.
+//
+// An enrolled node normally needs no token. Until it has accepted a configuration, however, revoking its token fails
+// its runs with TOKEN_REVOKED, even if it was approved. It keeps its name, and continues if it presents a valid
+// token, or if an operator approves its key by fingerprint after the revocation.
+//
+// The order of the approval and the revocation therefore matters. An entry of `revoked_tokens` can get a later time
+// when the provisioner restarts with a changed file. The binding records the override as soon as the machine's token
+// is known, so the operator has to approve again only if such a restart comes before the machine has presented its
+// token.
 
 import { isDeepStrictEqual } from 'node:util';
 import { ignoreErrors } from '../../../../shared/errors.js';

@@ -1,4 +1,7 @@
 // Records the machines that the provisioner refuses a name, and lists those that an approval would admit.
+//
+// A machine whose token is revoked is not offered for approval, unless it reports that it is enrolled or contests an
+// unbound name. The list of refusals still shows it, with the reason TOKEN_REVOKED.
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import { isOfEnrolledNode } from '../../../../shared/model/empty-store.js';

@@ -1,4 +1,16 @@
 // Requests and checks the proofs that a name can need beside a token: a JWT and a TPM.
+//
+// A machine must prove itself until its binding is settled, which happens when it is sent a configuration or has used
+// its approval. A settled node keeps its name if its join rule or its row in `attestation.tpm` is added, changed or
+// removed. The new rule or row applies when the name next gets a new key. Without a row, that key needs no TPM,
+// unless `attestation.required` refuses it.
+//
+// A binding that is not settled is checked against the current rule or row at its next run, and a failed proof
+// withdraws it. A first enrolment then frees the name, and an approval is undone. For example, a machine enrols but
+// is never configured, and an operator then lists its name with another TPM. Its next run fails and frees the name.
+// If that machine stays off, the name stays bound until the operator approves the machine with the listed TPM.
+//
+// A configured node that has no binding yet keeps its configuration, but is bound only once it passes the proofs.
 
 import type { Identity } from '../../../../shared/model/identity.js';
 import { required } from '../../cycle/run/run-context.js';

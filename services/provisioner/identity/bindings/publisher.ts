@@ -1,5 +1,8 @@
 // Sends the bindings to each connected discovery instance: changes at once, and all of them on connecting and then
 // periodically, because discovery's copy expires.
+//
+// Discovery stores nothing, so after its restart another machine can hold the lease of a bound name until the
+// bindings arrive. That machine receives nothing, because the provisioner checks the node key on each connection.
 
 import { status } from '@grpc/grpc-js';
 import { sleep, type Timer } from '../../../../shared/async/clock.js';

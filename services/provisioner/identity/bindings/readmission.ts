@@ -1,5 +1,10 @@
 // Reprovisions a configured node that reports after its ephemeral name was forgotten. It then enrols like a new machine,
 // so its token, its proofs and the profiles or the helper all decide again.
+//
+// The node spends no further use of its token, because a use belongs to its name and key. It keeps its configuration
+// unless it can enrol, so under a join rule it must first present a valid JWT. It needs an operator's approval if its
+// token is invalid or requires approval. It also needs one if discovery has no `jwt_verify_cert`, because only
+// discovery's check of the token shows that the node is ephemeral.
 
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { newRunId } from '../../../../shared/model/identity.js';

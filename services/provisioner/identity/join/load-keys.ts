@@ -1,4 +1,6 @@
 // Loads an issuer's public keys from a file, from a URL, or through OpenID Connect discovery.
+//
+// Each load reads `keys_file` and `ca_file` again, so a change of their content needs no restart.
 
 import { createPublicKey } from 'node:crypto';
 import { createLocalJWKSet, type JWTVerifyGetKey } from 'jose';

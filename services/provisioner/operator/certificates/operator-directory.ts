@@ -1,5 +1,10 @@
 // Decides which certificates enter the list of operators, and gives each its state. An entry always comes from a
 // certificate that a trusted CA has signed, so no caller can attach a name to another person's key.
+//
+// The provisioner learns of a certificate from `slipway operator add` or `list`, from `certs/operators/` beside its
+// `tls.ca`, or from the certificate's first call. A revocation by name covers only the certificates that it knows.
+// The state of an entry is `valid`, `expired`, `revoked` or `ca-dropped`, which means that `tls.ca` no longer has its
+// CA.
 
 import { X509Certificate } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
