@@ -9,6 +9,7 @@ import { profilesSchema } from '../../services/provisioner/content/profiles/sche
 import { commandRegions } from './commands.js';
 import { findingRegions } from './findings.js';
 import type { Regions } from './markdown.js';
+import { callLimitRegions, roleRegions } from './rpcs.js';
 import { settingRegions } from './settings.js';
 
 export interface GeneratedPage {
@@ -25,6 +26,8 @@ export async function generatedPages(): Promise<GeneratedPage[]> {
     markdownPage('docs/reference/cli.md', await commandRegions()),
     markdownPage('docs/reference/configuration.md', settingRegions()),
     markdownPage('docs/reference/findings.md', findingRegions()),
+    markdownPage('docs/reference/limits.md', callLimitRegions()),
+    markdownPage('docs/security.md', roleRegions()),
     schemaPage(),
   ];
 }
