@@ -126,9 +126,9 @@ export const agentSchema = z
       .optional()
       .describe(
         'With `call_home`, an HTTP proxy: `http://[USER:PASSWORD@]HOST:PORT`. It must allow CONNECT to ' +
-          'discovery. All downloads use it too. To download from an http URL, the agent needs CONNECT ' +
-          'only if the proxy does not forward plain HTTP requests. Proxy environment variables are ' +
-          'ignored.',
+          'discovery. Downloads of the agent use it too, but apt-get and dnf do not. To download from an ' +
+          'http URL, the agent needs CONNECT only if the proxy does not forward plain HTTP requests. ' +
+          'Proxy environment variables are ignored.',
       ),
     advertise_host: text('a host name or an IP address', /^[\w.:-]{1,253}$/)
       .optional()

@@ -1,4 +1,10 @@
 // Chooses the node's identity if the settings do not name one.
+//
+// A name that differs from the previous identity makes the machine a new node, which deletes the former node's keys.
+// The previous identity therefore stays if the name has only gained or lost a domain, where .local and .localdomain
+// count as no domain, or if Slipway delivered the name. A configured node also keeps it if the host name is a
+// placeholder, unless the disk is a copy with a new machine ID. For example, web-1.example.net stays that node if it
+// boots as web-1 or localhost, and becomes a new node if it boots as web-2.
 
 import { createHmac } from 'node:crypto';
 import { ConfigError } from '../../shared/config-error.js';

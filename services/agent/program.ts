@@ -22,17 +22,20 @@ import { checkAgent } from './offline/check.js';
 
 const defaultWait = '2m';
 
-const usage = `Usage: slipway agent [COMMAND] [--config FILE]
+/** The manual shows this text too. The join script searches it for the line that starts with "  wait ". */
+export const usage = `Usage: slipway agent [COMMAND] [--config FILE]
 
 Runs the agent that provisions this machine.
 
 Commands:
   status [--json]  Show the state of this node
   wait             Wait until this node is configured or needs approval, and fail if it cannot be provisioned
-  reset            Return this node to provisioning mode; installed files stay in place
+  reset            Return this node to provisioning mode after any running activation.
+                   Installed files stay in place
   reset --forget   Stop the agent, and remove the node key, the state and the delivered credentials.
                    Run it before you capture an image
-  recover          Complete or undo the files of an interrupted installation. The package runs it at boot
+  recover          Complete or undo the files of an interrupted installation, without running hooks.
+                   The package runs it at boot
   check            Check the configuration, the token and the CA
 
 Options:
@@ -41,9 +44,11 @@ Options:
   --version           Print the version
   -h, --help          Print this help
 
+Run the commands as the agent's user. status and reset also work while the agent is stopped.
 An environment variable overrides a setting: SLIPWAY_HOOKS_CHECK sets hooks.check.
+
 Exit codes: 0 done or stopped on request, 1 failed, 2 invalid configuration or command line, or a copied disk,
-75 upgraded with exit_after_upgrade set.
+75 upgraded with exit_after_upgrade set. The systemd unit restarts the agent after 1 and 75.
 `;
 
 class UsageError extends Error {

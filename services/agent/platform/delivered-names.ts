@@ -121,7 +121,11 @@ function changedNames(before: Snapshot, now: MachineNames): string[] {
   return changed.flatMap((name) => usableName(name) ?? []);
 }
 
-/** Forgets the earlier names once a later one is in use, so that a clone can take them. */
+/**
+ * Returns the delivered names that the machine has now, or will have at its next boot. A machine that boots under any
+ * other name then counts as a new node, even if Slipway once delivered that name. If the machine has none of the names,
+ * as before the reboot that applies a delivered /etc/hostname, all of them stay.
+ */
 function withoutReplaced(delivered: readonly string[], names: MachineNames): string[] | undefined {
   const isAnyInUse = delivered.some((name) => hasName(names, name));
   const kept = delivered.filter(

@@ -2,6 +2,14 @@
 //
 // The operations are synchronous: the agent serves no calls during an activation, and a stop signal is then
 // handled between two steps and not within one.
+//
+// A backup is a hard link if the file is on the file system of state_dir, so a rollback restores the file itself.
+// Otherwise it is a copy with the same owner, mode, times, ACL, attributes and label, but without chattr flags or other
+// hard links.
+//
+// If a file becomes a directory or the reverse, the old entry waits beside it as `.slipway-*.old` until the transaction
+// ends. If a rollback finds other files than Slipway's in the new directory, it keeps that directory as
+// `.slipway-*.new`.
 
 import { createHash } from 'node:crypto';
 import {
@@ -193,7 +201,9 @@ function prepareFile(
     withRegularFile(target, (original, stats) => {
       if (!targets.isPlanted(file, stats))
         return createSuccessor(temporary, content, file, original, warn, file.earlier);
-      warn(`it belonged to user ${stats.uid} in a shared directory; set its owner in the helper's reply`);
+      warn(
+        `it belonged to user ${stats.uid} in a shared directory; set its owner in the profile or the helper's reply`,
+      );
       create(withoutGroupAccess(defaultFileMode & stats.mode));
     });
   });

@@ -1,4 +1,9 @@
 // Performs the steps of a plan on the real machine. Any hook may reboot the machine, or outlive the agent.
+//
+// After a restart, the agent waits for a hook that is still running, and never starts an interrupted one again. If a
+// reboot ended the hook, the machine has started its services with the new files, so the service's check decides. If
+// there is no check, or the hook was killed without a reboot, the activation continues and the service counts as
+// unverified.
 
 import { type Service, stopHookOf } from '../../../shared/agent/services/change.js';
 import type { StepRunner } from '../../../shared/agent/services/run-plan.js';
@@ -7,6 +12,7 @@ import { sleep } from '../../../shared/async/clock.js';
 import { formatDuration } from '../../../shared/config/durations.js';
 import { nodeHooksName } from '../../../shared/model/installation.js';
 import { describeFailure } from './failure-text.js';
+import type { HookVariables } from './hook-environment.js';
 import { type HookResult, Hooks, type HooksOptions } from './hooks.js';
 import type { JournalAccess } from './journal.js';
 import { killGroup } from './process-group.js';
@@ -44,7 +50,7 @@ export class HookRunner implements StepRunner {
     const hooks = this.#hooksOf(step.service);
     const progress = this.#progressOf(step.service.name);
     if (progress.read().state !== 'NOT_STARTED') return await this.#awaitOrphan(step);
-    const variables = { ...this.#variables, SLIPWAY_PROGRESS_FILE: progress.path };
+    const variables: HookVariables = { ...this.#variables, SLIPWAY_PROGRESS_FILE: progress.path };
     const result = await hooks.run(step.hook, variables, signal, recordProgress);
     if (result.failure !== undefined) await sleep(clock, rebootSignalWaitMs, signal);
     await this.#waitIfShuttingDown();
@@ -86,7 +92,7 @@ export class HookRunner implements StepRunner {
     );
   }
 
-  get #variables(): NodeJS.ProcessEnv {
+  get #variables(): HookVariables {
     const { hook_run: run, run_kind: kind = 'provision' } = this.#journal.read();
     return { SLIPWAY_RUN_ID: run?.run_id, SLIPWAY_RUN_KIND: kind };
   }

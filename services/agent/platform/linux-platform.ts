@@ -45,7 +45,7 @@ import type { FactsSettings, readFactsJson } from './facts.js';
 import { FactsWatch } from './facts-watch.js';
 import { describeFailure } from './failure-text.js';
 import { planFiles } from './file-plan.js';
-import { hookEnvironment } from './hook-environment.js';
+import { type HookVariables, hookEnvironment } from './hook-environment.js';
 import { Hooks, type HooksOptions, type SpawnHook } from './hooks.js';
 import { FileHashes, readCredentialFile } from './installed-files.js';
 import { readJournal, writeJournal } from './journal.js';
@@ -118,6 +118,7 @@ export class LinuxPlatform implements Platform {
     this.#options = options;
     this.#facts = new FactsWatch(config, clock, options.readFactsJson);
     const managedIdentity = options.management && identity;
+    const variables: HookVariables = { SLIPWAY_IDENTITY: identity, SLIPWAY_CONFIG_DIR: config.config_dir };
     this.#hookOptions = {
       commands: config.hooks,
       timeoutMs: config.hooks.timeout,
@@ -130,7 +131,7 @@ export class LinuxPlatform implements Platform {
           clock.now(),
         ),
       secretValues: () => this.#store?.state.knownSecrets?.values.map(({ value }) => value.reveal()) ?? [],
-      env: { ...hookEnvironment(env), SLIPWAY_IDENTITY: identity, SLIPWAY_CONFIG_DIR: config.config_dir },
+      env: { ...hookEnvironment(env), ...variables },
       spawnHook: options.spawnHook,
       clock,
       log,
@@ -154,7 +155,10 @@ export class LinuxPlatform implements Platform {
   get upgrade(): Platform['upgrade'] {
     if (!this.#hooks.has('upgrade')) return undefined;
     return async ({ repository, version }, signal) => {
-      const variables = { SLIPWAY_UPGRADE_REPOSITORY: repository, SLIPWAY_UPGRADE_VERSION: version };
+      const variables: HookVariables = {
+        SLIPWAY_UPGRADE_REPOSITORY: repository,
+        SLIPWAY_UPGRADE_VERSION: version,
+      };
       const result = await this.#hooks.run('upgrade', variables, signal);
       if (result.failure !== undefined)
         throw new UpgradeError(describeFailure(this.#hooks, 'upgrade', result));

@@ -1,4 +1,16 @@
 // Stores private copies of the machine's own files that Slipway replaces. A copy counts only while the journal lists it.
+//
+// With keep_originals, the agent copies a file just before Slipway first replaces it. When a configuration drops the
+// file, the activation restores the copy like any other change: the file's services run their hooks, and a rollback
+// brings Slipway's version back. For example, a profile replaces the package's nginx.conf twice and then drops it, and
+// nginx reloads the package's file. An agent that is not root restores the file as its own user.
+//
+// A file gets no copy, and is still replaced, if it exceeds the size limit, is unreadable, or is another user's in a
+// shared directory. A full disk fails the activation instead.
+//
+// The copies outlast a reset, a reprovisioning and a new name, and are still restored after keep_originals is turned
+// off. If a copy is damaged, or its path can no longer be written, the dropped file stays in place and the copy is
+// deleted. After `reset --forget` has deleted the copies, the remaining files count as the machine's own.
 
 import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';

@@ -1,4 +1,23 @@
 // Tracks each mode, owner and group that Slipway has set, with the value to which it returns if a profile stops setting it.
+//
+// When a configuration first sets an attribute, the journal records the earlier value. When a profile later stops
+// setting it, the activation resets it to that value. For example, a file has mode 0640, a profile sets 0600, and a
+// later profile sets no mode: the file returns to 0640. If Slipway created the path with the attribute, it gets the
+// default of a new path, which in a setgid directory includes that directory's group. None of this depends on
+// keep_originals, and a rollback reverts a reset.
+//
+// An attribute keeps its current value in these cases:
+//
+// - Slipway has never set it, so a local chmod or chown stays.
+// - An older agent set it and recorded no earlier value, or the agent's user may not assign that value.
+// - The configuration comes from the helper. The next configuration from a profile then resets it.
+// - The profile drops a file that stays in place, because the file still has the delivered content.
+// - The profile drops a directory and has no path below it, and a reset could expose data: either Slipway created the
+//   directory with the attribute, or a delivered file stays in it.
+// - Someone has changed it on the node after the profile dropped its path.
+//
+// If a file had an ACL and has lost it, its earlier mode held the ACL's mask. The group then gets no more access than
+// others.
 
 import { lstatSync, type Stats } from 'node:fs';
 import { dirname, resolve } from 'node:path';

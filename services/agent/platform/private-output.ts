@@ -1,4 +1,9 @@
 // Keeps the output of a failed hook on the node if the hook may have read a secret, or has printed a private key.
+//
+// A service's hook may have read a secret if a file with one is below the service's old or new paths, or below no
+// service's paths. The node's own hooks may have read every file. For example, if only /etc/db has a secret, the output
+// of `db` and of hooks.check stays on the node. That of `nginx` is masked and reported, unless it quotes a line from
+// the secret's file.
 
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,13 @@
 // Checks whether a file or directory can be installed at a path, given what is on the disk now.
+//
+// A target must be absent, or be a regular file that is not a mount point, immutable or append-only. An entry of the
+// other kind makes way only if Slipway created it and everything in it. For example, a delivered file `conf` can become
+// the directory `conf/`, and that can become a file again unless a daemon has written to it.
+//
+// In a shared directory, another user could create the target first to receive its content. An entry there is "planted"
+// unless it belongs to root, the agent's user, the directory's owner or the configured owner. A profile's configuration
+// also trusts the owner that Slipway gave the entry earlier. A planted file is replaced as if it were new, and a path
+// through a planted directory is refused.
 
 import { closeSync, constants, lstatSync, openSync, readdirSync, readFileSync, type Stats } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';

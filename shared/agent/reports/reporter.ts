@@ -1,5 +1,9 @@
 // Sends the reports of one boot to discovery, at the interval that discovery requests. Retries indefinitely
 // while discovery is unavailable.
+//
+// An enrolled, configured node checks in for as long as it runs. One that is not enrolled repeats its report for ten
+// minutes, which keeps other machines from taking its name, and then stops. If one of its services has a problem, it
+// never stops, so that a site that is restored later learns of the problem.
 
 import { status } from '@grpc/grpc-js';
 import { type BackoffOptions, backoffMs } from '../../async/backoff.js';

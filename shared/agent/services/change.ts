@@ -1,4 +1,13 @@
 // Describes a change of a node's services and files, and derives its effect on each service.
+//
+// A change touches a service if it alters a file below the service's old or new paths. A file below the paths of
+// several services counts for each. A service that has a file is also touched if its definition changes, or if a
+// provisioning run retries it after a problem.
+//
+// A dropped service is stopped only if it loses a file. If its files only change, it is activated once more, and if
+// none changes, no hook runs. In both cases it keeps running, and belongs to the machine from then on. If other
+// services gain all its files, it is renamed and not stopped. For example, replacing `web` with `nginx` for /etc/nginx
+// runs only nginx's hooks.
 
 import { isDeepStrictEqual } from 'node:util';
 import { isWithin } from '../../model/file-rules.js';

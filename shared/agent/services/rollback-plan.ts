@@ -1,4 +1,20 @@
 // Derives the hooks of a rollback, by the rule that plan.ts states: new services are stopped, and the others are reloaded.
+//
+// The rollback first stops the new services, and then reloads the others in their earlier order. It continues after a
+// failure.
+//
+// A service whose hook had not started may still have loaded the new files, because another service's hook can restart
+// it. The rollback therefore reloads it too, with `activate`, because a `rollback` hook may expect that `activate` has
+// run.
+//
+// That is unsafe for a new service that has only gained files, because a reload could start it for the first time. The
+// rollback covers such a service only if the machine has rebooted, if it stops a service that shares one of those
+// files, or if systemd may have run the daemon (side-effects.ts). For example, an update changes `db` and adds a file
+// for `backup`, which the machine has never run. If db.activate fails, the rollback reloads `db` and leaves `backup`
+// alone.
+//
+// A renamed service runs any `rollback` hook of its new name, and is then reloaded with the hooks of its old name. A
+// new service also counts as renamed here if it has only unchanged files of other services.
 
 import {
   type Change,

@@ -1,5 +1,7 @@
 # shellcheck shell=sh
 # Installs the agent from the verified file $package.$format.
+#
+# A .deb or an .rpm replaces only an older version. An archive replaces any version.
 
 # An archive declares no dependencies, so its agent is run once, below /usr/local because /tmp may be mounted noexec.
 try_archive() (

@@ -4,6 +4,10 @@
 # Only the package database decides whether an installation has worked. For example, apt-get fails if any package on the
 # machine cannot be configured, even if it has installed the one that was asked for. Messages only decide whether to retry.
 #
+# A held lock, a network that is down and a busy mirror are retried. So is an unknown name while any source is unreachable,
+# because that source may have it. Any other error is fatal, such as the unmet dependencies of an installed package. If
+# --install names an older version than the installed one, dnf downgrades the package, and apt-get refuses.
+#
 # deb.sh and rpm.sh each provide these functions, with their format as a prefix:
 #   has NAME, has_file FILE  succeed if the package is installed; for a file, in that version or a later one
 #   has_provider NAME        succeeds if an installed package provides the name

@@ -2,6 +2,7 @@
 # Retries a step for $retry_seconds.
 
 # A step returns $fatal if waiting cannot help, and $doubtful if it is unlikely to, which ends the retries after 30 seconds.
+# A download is doubtful after a 404, an untrusted certificate, a wrong checksum or a full disk.
 # $remedy ends the message of a fatal error that has no $cause.
 fatal=98 doubtful=99 remedy=''
 

@@ -1,5 +1,9 @@
 # shellcheck shell=sh
 # Joins a running server, on which a person runs the script and reads its output. It ends here if it waits for the result.
+#
+# The script can be run again. A node in provisioning mode gets the new token and settings, so that a wrong flag can be
+# corrected. A configured node keeps its agent, token and settings, and gets only the packages and SSH keys that it lacks.
+# Its agent is started if it is stopped. If its settings differ from the script's, the script fails.
 
 quiet=true
 # An old server often has a source that is gone, so only the errors of a network or a busy mirror are retried.

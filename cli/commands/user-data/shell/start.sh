@@ -4,7 +4,8 @@
 step 'cannot start the agent' systemctl restart --no-block slipway-agent.service
 
 # The agent creates its key only after cloud-init has finished, so a background job waits for it. Until the agent runs, its
-# status can show the key of the machine from which the image was taken.
+# status can show the key of the machine from which the image was taken. The job waits for cloud_init_timeout and 15 more
+# minutes, and prints nothing if the machine reboots first.
 announce_key() {
   trap '' HUP
   log=/dev/null waited=0
