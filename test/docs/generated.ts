@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { profilesSchema } from '../../services/provisioner/content/profiles/schema.js';
+import { agentRegions } from './agent.js';
 import { commandRegions } from './commands.js';
 import { findingRegions } from './findings.js';
 import type { Regions } from './markdown.js';
@@ -23,6 +24,7 @@ export interface GeneratedPage {
 /** @throws Error if a page lacks the markers for one of its regions */
 export async function generatedPages(): Promise<GeneratedPage[]> {
   return [
+    markdownPage('docs/reference/agent.md', agentRegions()),
     markdownPage('docs/reference/cli.md', await commandRegions()),
     markdownPage('docs/reference/configuration.md', settingRegions()),
     markdownPage('docs/reference/findings.md', findingRegions()),
