@@ -98,7 +98,7 @@ export function createSuccessor(
   const grantsMore = (mode & ~inherited & 0o070) !== 0;
   const grantsNewGroup = ((wanted.mode ?? 0) & 0o070) !== 0 && (wanted.gid ?? stats.gid) !== stats.gid;
   if ((grantsMore || grantsNewGroup) && haveAcls(original)[0]) {
-    warn("the helper's reply gives a group new access, so the ACL and the extended attributes were not kept");
+    warn('the configuration gives a group new access, so the ACL and the extended attributes were not kept');
     createFile(path, content, { ...owner, mode });
     return;
   }

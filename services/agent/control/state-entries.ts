@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 /** The agent's entries in state_dir. That directory may be shared, so no other entry is listed or searched. */
 const ownEntries = [
-  /^(?:agent\.sock|site-ca\.pem|(?:node-key|site-trust)\.json(?:\.new)?|activation\.(?:json|json\.new|progress)|(?:activate|check|rollback|deactivate|upgrade)\.log)$/,
+  /^(?:agent\.sock|site-ca\.pem|(?:node-key|site-trust)\.json(?:\.new)?|activation\.(?:json|progress)(?:\.new)?|(?:activate|check|rollback|deactivate|upgrade)\.log)$/,
   /^service-[\w-]+\.(?:progress(?:\.new)?|(?:activate|check|rollback|deactivate)\.log)$/,
   /^(?:hook-failures\.log(?:\.new)?|server\.seed|ssl|ssl\/(?:private|csr)\.pem)$/,
   /^state(?:\/manifest\.json(?:\.new)?|\/(?:staging-(?:\d+|server\.seed|private\.pem|csr\.pem)|backup(?:-[\da-f-]{36})?)(?:\/\d+)?)?$/,
