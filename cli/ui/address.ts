@@ -26,6 +26,7 @@ export interface Service {
 }
 
 const defaultHost = '127.0.0.1';
+/** The characters of `--public-url`. @limit commands Exit code 2. */
 const maxUrlLength = 512;
 
 /** @throws UsageError if an option is invalid, or the combination is unsafe or has no effect */

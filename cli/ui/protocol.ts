@@ -389,7 +389,7 @@ export interface EventRow {
   readonly details: string;
 }
 
-/** The number of rows in the live list. */
+/** The events in the dashboard's live list. @limit commands The oldest leaves the list, and stays in the history. */
 export const liveEventRows = 200;
 
 /** One server-sent event. */
@@ -406,7 +406,10 @@ export type NodeAction = 'retry' | 'update' | 'reprovision' | 'retire' | 'forget
 
 export const rolloutOperations = ['update', 'provision', 'reprovision', 'restart'] as const;
 
-/** The most nodes that one request can name. */
+/**
+ * The nodes that you select individually in the dashboard, or approve or retire there at once.
+ * @limit commands The request is rejected.
+ */
 export const maxNamedNodes = 1000;
 
 export type Selection = { readonly identities: readonly string[] } | SavedSelection;

@@ -11,9 +11,12 @@ export interface YamlFinding {
 
 export const quotingHint = 'quote values that contain special characters';
 
+/** The values in a YAML file with its aliases expanded. @limit all The file is rejected. */
 const maxValues = 1_000_000;
+/** The characters in a YAML file with its aliases expanded. @limit all The file is rejected. */
 const maxCharacters = 32 * 2 ** 20;
-/** The library converts a merged map again at each level. */
+// The library converts a merged map again at each level.
+/** The levels of nested aliases in a YAML file. @limit all The file is rejected. */
 const maxDepth = 32;
 
 interface Anchored {

@@ -4,14 +4,27 @@ import { closeSync, constants, fstatSync, openSync, readFileSync, readSync, type
 import { open } from 'node:fs/promises';
 import { ignoreErrors } from '../errors.js';
 
+/** A configuration file. @limit all The start fails. */
+const maxConfigurationBytes = 4 * 2 ** 20;
+/** A targets file. @limit discovery The start fails. A later read logs a warning. */
+const maxTargetsBytes = 16 * 2 ** 20;
+/**
+ * A file with a token, a secret, a signing key or a verification key.
+ * @limit all The start fails. A reload keeps the previous file.
+ */
+const maxCredentialBytes = 2 ** 20;
+/**
+ * A TLS certificate, key or CA file, or a file in `expiry_files`.
+ * @limit all The start fails. A reload keeps the previous file. In `expiry_files`, it is the problem `FILE_INVALID`.
+ */
+const maxTlsBytes = 4 * 2 ** 20;
+
 /** The size limit for each kind of file, in bytes. */
 export const maxFileBytes = {
-  configuration: 4 * 2 ** 20,
-  targets: 16 * 2 ** 20,
-  /** Tokens, secrets and signing or verification keys. */
-  credential: 2 ** 20,
-  /** TLS certificates, keys and CA bundles. */
-  tls: 4 * 2 ** 20,
+  configuration: maxConfigurationBytes,
+  targets: maxTargetsBytes,
+  credential: maxCredentialBytes,
+  tls: maxTlsBytes,
 } as const;
 
 export interface TextOptions {

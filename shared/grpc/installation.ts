@@ -22,7 +22,9 @@ import {
 import { clip } from '../text.js';
 import { maxTimestampMs, optionalTimestamp, toTimestamp } from './time.js';
 
-const maxBytes = { path: 4_096, name: 1_024, text: 200, digest: 64, installationInCheckIn: 4_096 };
+/** An edited file's path, or a service's name or message, in a check-in. @limit agent It is truncated. */
+const maxTextBytes = 200;
+const maxBytes = { path: 4_096, name: 1_024, digest: 64, installationInCheckIn: 4_096 };
 
 /** Omits an installation that could make the report too large. The provisioner then fetches it. */
 export function toWireCheckIn({ updateRunId, trustedCas, ...rest }: CheckIn): WireCheckIn {
@@ -40,7 +42,7 @@ export function toWireInstallation(installation: Installation): wire.Installatio
   return {
     ...installation,
     credentials: installation.credentials.map(toWireCredential),
-    modifiedPaths: installation.modifiedPaths.map((path) => clean(path, maxBytes.text)),
+    modifiedPaths: installation.modifiedPaths.map((path) => clean(path, maxTextBytes)),
     unstoppedServices: boundedServices(installation.unstoppedServices ?? []),
   };
 }
@@ -59,9 +61,9 @@ export function fromWireServiceProblems(message?: wire.ServiceProblems): Unstopp
 
 function boundedServices(services: readonly wire.UnstoppedService[]): UnstoppedService[] {
   return services.slice(-maxUnstoppedServices).map(({ name, runId, message, problem }) => ({
-    name: clean(name, maxBytes.text),
+    name: clean(name, maxTextBytes),
     runId: clean(runId, maxBytes.digest),
-    message: clean(message, maxBytes.text),
+    message: clean(message, maxTextBytes),
     problem: serviceProblems.find((known) => known === problem),
   }));
 }
@@ -75,7 +77,7 @@ function toWireCredential(credential: Credential): wire.Credential {
     notBefore: optionalTimestamp(credential.notBefore),
     issuedAt: optionalTimestamp(credential.issuedAt),
     expiresAt: optionalTimestamp(credential.expiresAt),
-    issuer: clean(issuer, maxBytes.text),
+    issuer: clean(issuer, maxTextBytes),
     authority,
     terms,
     name: credential.name,
@@ -90,7 +92,7 @@ export function fromWireInstallation(message: wire.Installation | undefined): In
   if (message === undefined || configurationId === undefined) return undefined;
   const modifiedPaths = message.modifiedPaths
     .slice(0, maxModifiedPaths)
-    .map((path) => clean(path, maxBytes.text));
+    .map((path) => clean(path, maxTextBytes));
   const unstoppedServices = boundedServices(message.unstoppedServices);
   return {
     configurationId,
@@ -104,7 +106,7 @@ export function fromWireInstallation(message: wire.Installation | undefined): In
       notBefore: timeOf(each.notBefore),
       issuedAt: timeOf(each.issuedAt ?? each.notBefore),
       expiresAt: timeOf(each.expiresAt),
-      issuer: clean(each.issuer, maxBytes.text) || undefined,
+      issuer: clean(each.issuer, maxTextBytes) || undefined,
       authority: fromWireDigest(each.authority),
       terms: fromWireDigest(each.terms),
     })),

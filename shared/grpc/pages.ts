@@ -1,11 +1,12 @@
 // Pagination for list RPCs: page size, byte limit and page tokens.
 
-/** The maximum number of items on a page. */
+/** The items on one page of a list. @limit all The others follow on further pages. */
 export const maxPageSize = 1000;
 
 const defaultPageSize = 100;
 
-/** Stays well below the default gRPC message limit of 4 MiB. A single item may exceed it. */
+// Stays well below the default gRPC message limit of 4 MiB.
+/** One page of a list, unless it has a single item. @limit all The other items follow on further pages. */
 const maxPageBytes = 1 << 20;
 
 const tokenPrefix = 'after:';

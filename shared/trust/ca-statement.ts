@@ -15,11 +15,20 @@ export interface CaStatement {
   readonly signature: Buffer;
 }
 
-/** The limits of a check-in. */
+// A check-in reports no more CAs than this.
+/**
+ * The certificates in one statement of the `ca_statements` file.
+ * @limit all The start fails. A reload keeps the previous file.
+ */
 export const maxCas = 8;
 export const maxStatementNumber = 2 ** 32 - 1;
-/** The size limit of a statements file, which is sent in one request. */
+// The file is sent in one request.
+/**
+ * The `ca_statements` file, or the statements that a node fetches from discovery.
+ * @limit all The start fails. A reload keeps the previous file, and a node retries.
+ */
 export const maxStatementsBytes = 2 ** 20;
+/** The statements in the `ca_statements` file. @limit all The start fails. A reload keeps the previous file. */
 const maxStatements = 100;
 
 const fileSchema = z.object({

@@ -14,7 +14,8 @@ export interface DecodedToken {
   readonly claims: ReadonlyMap<string, unknown>;
 }
 
-/** Choria tokens are about 1 kB. Longer input than this is rejected without parsing. */
+// Choria tokens are about 1 kB. Longer input than this is rejected without parsing.
+/** The characters of a token. @limit all The token is rejected as malformed. */
 const maxTokenLength = 64 * 1024;
 
 /** @throws TrustError MALFORMED */

@@ -2,10 +2,14 @@
 
 import type { KeyFingerprint } from './node-key.js';
 
+/** The JWT that a machine presents to join. @limit join The JWT is rejected. */
 export const maxJoinJwtBytes = 16 * 1024;
 export const compactJwtPattern = /^[\w-]+\.[\w-]+\.[\w-]*$/;
 
-/** The time for which an agent waits for its issuer. */
+/**
+ * The run time of `join_command`, during which it occupies one of the provisioner's `workers`.
+ * @limit join The command fails.
+ */
 export const joinCommandTimeoutMs = 20_000;
 
 export const joinRuleNamePattern = /^[a-z0-9][\w.-]{0,62}$/i;

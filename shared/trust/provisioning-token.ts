@@ -151,9 +151,11 @@ function readClaims(token: DecodedToken): ProvisioningClaims {
   };
 }
 
+/** The identity patterns of a token. @limit all The token is invalid. */
 export const maxIdentityPatterns = 100;
 
-/** The token travels in the metadata of every report. */
+// The token travels in the metadata of every report.
+/** The characters of all of a token's identity patterns. @limit all The token is invalid. */
 const maxIdentityCharacters = 4_096;
 
 function identitiesClaim(claims: Claims): readonly string[] | undefined {

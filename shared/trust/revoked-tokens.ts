@@ -6,7 +6,7 @@ import { ConfigError } from '../config-error.js';
 import { errorCode, messageOf } from '../errors.js';
 import { FilePoller } from '../files/file-poller.js';
 import { versionOf } from '../files/file-version.js';
-import { maxFileBytes, readTextFileAsync, TextFileError } from '../files/text-file.js';
+import { readTextFileAsync, TextFileError } from '../files/text-file.js';
 import type { Logger } from '../telemetry/logger.js';
 import type { ProvisioningClaims } from './provisioning-token.js';
 
@@ -26,8 +26,9 @@ export type TokenNames = Pick<ProvisioningClaims, 'fingerprint' | 'id'>;
 export const emptyRevocationList =
   '# Revoked provisioning tokens. Add one with: slipway token revoke TOKEN_FILE --revoked-tokens THIS_FILE\n';
 
-/** About 100,000 entries with their comments. */
-export const maxRevocationListBytes = 16 * maxFileBytes.credential;
+// About 100,000 entries with their comments.
+/** The `revoked_tokens` file. @limit all The start fails. A reload keeps the previous list. */
+export const maxRevocationListBytes = 16 * 2 ** 20;
 
 /** Returns the canonical form of an entry, or undefined if it is invalid. */
 export function parseRevocationEntry(text: string): string | undefined {

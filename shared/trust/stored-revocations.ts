@@ -1,6 +1,9 @@
 // The limits of the revocations that a site stores. They apply to operators' keys and to tokens separately.
 
-/** The most that a site can revoke through the API. */
+/**
+ * The operator keys, and separately the tokens, that are revoked at the provisioner.
+ * @limit credentials `RESOURCE_EXHAUSTED`, `REVOCATIONS_LIMIT`. Add further ones to the `revoked_tokens` file.
+ */
 export const maxRevocations = 10_000;
 
 /** Members that revoke at the same time, or write entries back after a restore, can exceed {@link maxRevocations}. */

@@ -6,9 +6,14 @@ import type { Frame, FrameType } from '../gen/slipway/discovery/v1/call_home.js'
 /** Half of the largest message that discovery accepts from a node. */
 export const maxFrameBytes = 32 << 10;
 
-/** The most bytes that one end may send without an acknowledgement. */
+/**
+ * The unacknowledged data in each direction of a tunnel to a call-home node.
+ * @limit discovery The sender waits. Discovery closes a CallHome stream whose unread data exceeds this for each
+ * possible tunnel plus one.
+ */
 export const windowBytes = 256 << 10;
 
+/** The tunnels on one CallHome stream. @limit discovery `RESOURCE_EXHAUSTED`, `TUNNELS_LIMIT`. */
 export const maxTunnelsPerStream = 8;
 
 /** The limit for one CallInNodes request. */

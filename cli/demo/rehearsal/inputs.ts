@@ -16,9 +16,11 @@ import { identityOf, type NodeOptions, readNodeValues } from '../../options/node
 import { readCheckout } from '../../site/checkout.js';
 import type { Terminal } from '../../terminal.js';
 
-/** Each node generates its own keys, and the report has a paragraph for it. */
+// Each node generates its own keys, and the report has a paragraph for it.
+/** The nodes of `demo --profiles`. @limit commands Exit code 2. */
 const maxNodes = 1_000;
-/** Every report of a node carries its token. */
+// Every report of a node carries its token.
+/** The token extensions of `demo --profiles`. @limit commands Exit code 2. */
 const maxExtensionsBytes = 2_048;
 
 export interface RehearsalOptions extends Omit<NodeOptions, 'tpm' | 'tpmCertified' | 'join' | 'claims'> {

@@ -33,6 +33,7 @@ export interface Dashboard {
   close(): Promise<void>;
 }
 
+/** The connections to the dashboard. @limit commands Further connections are closed. */
 const maxConnections = 256;
 const heartbeatMs = 5000;
 /** A service listens after this long, even if the provisioner has not answered yet. */

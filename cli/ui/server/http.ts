@@ -5,8 +5,10 @@ import * as z from 'zod';
 import { CommandError, type ExitCode, exitCodes } from '../../command-error.js';
 import { isUnimplemented } from '../../connection/extra.js';
 
-/** Fits the names and fingerprints of 1,000 machines. */
+// Fits the names and fingerprints of 1,000 machines.
+/** The JSON body of a dashboard request. @limit commands HTTP 413. */
 const maxJsonBytes = 512 << 10;
+/** The form body of a dashboard request. @limit commands HTTP 413. */
 const maxFormBytes = 16 << 10;
 
 /** Sent with every response. Trusted Types make the browser reject any assignment of markup to the DOM. */

@@ -26,7 +26,9 @@ interface Job {
   readonly progress: { planned: number };
 }
 
+/** The plans that the dashboard keeps. @limit commands The least recently used is dropped. Plan again. */
 const maxPlans = 8;
+/** The age of a plan in the dashboard. @limit commands The plan expires. Plan again. */
 const maxAgeMs = 3_600_000;
 /** A large plan takes longer than a proxy waits for a response, so the page polls. */
 const responseWaitMs = 1000;

@@ -26,6 +26,10 @@ export const exportSchema: z.ZodType<ExportRequest> = z.union([
   z.strictObject({ query: z.string() }),
 ]);
 
+/**
+ * The selections of all matching nodes that the dashboard keeps.
+ * @limit commands The least recently used is dropped. Select again.
+ */
 const maxSaved = 16;
 
 /** Fixes the names of "select all", so that an action leaves out the nodes that start to match later. */

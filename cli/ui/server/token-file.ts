@@ -5,7 +5,15 @@ import { maxFileBytes, readTextFile, TextFileError } from '../../../shared/files
 import { UsageError } from '../../command-error.js';
 import { HttpError } from './http.js';
 
+/**
+ * The fewest characters of the dashboard's token.
+ * @limit commands Exit code 2 at the start, or HTTP 503 if the file changes later.
+ */
 const minLength = 16;
+/**
+ * The most characters of the dashboard's token.
+ * @limit commands Exit code 2 at the start, or HTTP 503 if the file changes later.
+ */
 const maxLength = 1024;
 
 /**

@@ -22,6 +22,7 @@ const kinds: ReadonlyMap<string, string> = new Map([
   ['SERVER_TOKEN', 'server token'],
 ]);
 
+/** The facts on a node's page in the dashboard. @limit commands The others are omitted. */
 const maxFacts = 500;
 
 export function deliveryDetails(response: Extra<GetDeliveryResponse>): Details {

@@ -28,7 +28,15 @@ export interface ShownResults {
 
 export const noResults: ShownResults = { failures: [], absent: [], succeeded: [], skipped: [], unchanged: 0 };
 
-const limits = { failures: 200, others: 50 };
+const limits = {
+  /** The failed nodes on a rollout's page in the dashboard. @limit commands The others are omitted. */
+  failures: 200,
+  /**
+   * The nodes with each result other than a failure on a rollout's page in the dashboard.
+   * @limit commands The others are omitted.
+   */
+  others: 50,
+};
 
 const tones: Readonly<Partial<Record<RolloutResult, Tone>>> = {
   [RolloutResult.FAILED]: 'bad',

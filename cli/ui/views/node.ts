@@ -37,6 +37,7 @@ export interface NodeSources {
   readonly history?: History;
 }
 
+/** The operators' actions on a node's page in the dashboard. @limit commands The oldest are omitted. */
 const maxActivity = 20;
 
 export function nodeDetails(sources: NodeSources, view: View): NodeDetails {

@@ -27,7 +27,14 @@ import type { View } from '../../presentation/text/view.js';
 import type { PlanGroup, PlanView, TonedText } from '../protocol.js';
 import { findingTone, labelOf, toned } from './tones.js';
 
-const limits = { groups: 50, nodes: 30, paths: 100 };
+const limits = {
+  /** The groups for each result on a plan's page in the dashboard. @limit commands The others are counted. */
+  groups: 50,
+  /** The node names in one group on a plan's page in the dashboard. @limit commands The others are counted. */
+  nodes: 30,
+  /** The paths in one group on a plan's page in the dashboard. @limit commands The others are counted. */
+  paths: 100,
+};
 const tones: Readonly<Record<string, TonedText['tone']>> = { added: 'good', removed: 'bad', refused: 'bad' };
 
 export interface ReviewedPlan extends Plan {

@@ -10,10 +10,14 @@ import type { Position } from '../watch/event-log.js';
 import type { NodeFilter } from '../watch/filter.js';
 import { domainFilter, domainPosition } from './convert.js';
 
-/** Applies separately to a filter's components and to its labels. */
+/**
+ * The components, and separately the labels, in a filter for discovery's nodes.
+ * @limit discovery `INVALID_ARGUMENT`.
+ */
 const maxEntries = 100;
 
-/** In characters. No valid component, label or epoch is longer. */
+// No valid component, label or epoch is longer.
+/** The characters of a component or a label in a filter for discovery's nodes. @limit discovery `INVALID_ARGUMENT`. */
 const maxTextLength = 255;
 
 /** @throws RpcError INVALID_ARGUMENT */

@@ -14,11 +14,18 @@ import { type CaStatement, formatStatements } from '../../../shared/trust/ca-sta
 import type { Files } from '../files.js';
 import type { Intake } from '../reports/intake.js';
 
+// Separate from max_reports_per_second, which callers without a token must not be able to use up.
 /**
- * The limit for the replies to all callers together. It is separate from max_reports_per_second, which callers
- * without a token must not be able to use up.
+ * The bytes per second of all GetCaStatements replies.
+ * @limit discovery `RESOURCE_EXHAUSTED`, `RATE_LIMITED`. The node retries.
  */
-const bandwidth = { bytesPerMs: 4_000, burstReplies: 32 };
+const replyBytesPerSecond = 4_000_000;
+
+/**
+ * The GetCaStatements replies in one burst.
+ * @limit discovery Further replies are subject to the limit on bytes per second.
+ */
+const burstReplies = 32;
 
 /** Creates the handler. A call fails with RESOURCE_EXHAUSTED if it exceeds its source's rate or the bandwidth. */
 export function caStatementService(
@@ -27,7 +34,7 @@ export function caStatementService(
   clock: Clock,
   log: Logger,
 ): CaStatementServiceServer {
-  const bucket = new TokenBucket(bandwidth.burstReplies);
+  const bucket = new TokenBucket(burstReplies);
   // The reply is cached until the statements or the TLS files are reloaded.
   const formatterFor = memoizeLast(cachingFormatter);
   return {
@@ -38,7 +45,7 @@ export function caStatementService(
       const refusal = intake.checkSourceRate(peerHost);
       if (refusal !== undefined) throw new RpcError(status.RESOURCE_EXHAUSTED, refusal.message, refusal);
 
-      const costMs = statementsJson.length / bandwidth.bytesPerMs;
+      const costMs = (1000 * statementsJson.length) / replyBytesPerSecond;
       const hasBandwidth = bucket.take(costMs, clock.monotonic());
       if (!hasBandwidth) {
         throw new RpcError(status.RESOURCE_EXHAUSTED, 'too many requests for the CA statements', {

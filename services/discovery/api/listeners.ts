@@ -42,34 +42,56 @@ import { tunnelService } from './tunnel-service.js';
 
 export type Addresses = Readonly<Record<'nodes' | 'consumers' | 'monitor', string>>;
 
-/** Reports are small, so larger messages are rejected unread. */
+// Reports are small, so larger messages are rejected unread.
+/** A report, or any other request to `listen_nodes`. @limit discovery `RESOURCE_EXHAUSTED`, `REQUEST_TOO_LARGE`. */
 const maxMessageBytes = 65_536;
 
-/** Nodes in one process, or behind one proxy, share a connection. */
+// Nodes in one process, or behind one proxy, share a connection.
+/** The concurrent calls on one connection to `listen_nodes`. @limit discovery The client queues further calls. */
 const maxStreamsPerConnection = 256;
 
-/**
- * Node connections are normally brief. At this limit, lingering ones are closed to admit new ones. The idle
- * timeout is not enough, because a connection with an open call is never idle.
- */
+// Node connections are normally brief. At this limit, lingering ones are closed to admit new ones. The idle
+// timeout is not enough, because a connection with an open call is never idle.
+/** The connections of anonymous peers to `listen_nodes`. @limit discovery [Eviction](#quotas). */
 const maxConnections = 1024;
 
-/** Enough for about 3,000 concurrent reports. */
+// Enough for about 3,000 concurrent reports.
+/** The memory for the calls of anonymous peers on `listen_nodes`. @limit discovery [Eviction](#quotas). */
 const maxCallBytes = 64 << 20;
 
-/** A call that is not being read holds up to a page of 1 MiB, or a watch's buffer. */
+// A reply that is not being read holds up to 1 MiB.
+/**
+ * The concurrent calls of GetCaStatements, which also count towards `max_reports_per_source`.
+ * @limit discovery `RESOURCE_EXHAUSTED`, `CALLS_LIMIT`. The node retries.
+ */
+const maxStatementCalls = 128;
+
+// A watch that is not being read holds its buffer.
+/** The concurrent calls of WatchNodes. @limit discovery `RESOURCE_EXHAUSTED`, `WATCHES_LIMIT`. */
+const maxWatches = 256;
+
+// A call that is not being read holds up to a page of 1 MiB.
+/**
+ * The concurrent calls of ListNodes, and separately of Discover.
+ * @limit discovery `RESOURCE_EXHAUSTED`, `CALLS_LIMIT`.
+ */
+const maxListCalls = 128;
+
 const consumerLimits = {
-  WatchNodes: { maxCalls: 256, reason: 'WATCHES_LIMIT' },
-  ListNodes: { maxCalls: 128 },
-  Discover: { maxCalls: 128 },
+  WatchNodes: { maxCalls: maxWatches, reason: 'WATCHES_LIMIT' },
+  ListNodes: { maxCalls: maxListCalls },
+  Discover: { maxCalls: maxListCalls },
   AcknowledgeCheckIns: { maxRequestBytes: maxMessageBytes },
 } as const;
 
 const idleTimeoutMs = 60_000;
 
+// Heartbeats find a dead stream, and TCP keepalive finds a dead connection with any other call, such as a health watch.
+// It starts after a heartbeat was due, so that a live stream never carries it.
 /**
- * Heartbeats find a dead stream, and TCP keepalive finds a dead connection with any other call, such as a health watch. It starts
- * this long after a heartbeat was due, so that a live stream never carries it.
+ * Silence on a connection to `listen_nodes`, in addition to `heartbeat_interval`.
+ * @limit discovery TCP keepalive starts, and closes the connection if it gets no answer. With unacknowledged data, the
+ * kernel's retransmission timeout applies instead.
  */
 const tcpKeepaliveMarginMs = 15_000;
 
@@ -205,8 +227,7 @@ export class Listeners {
           definition: CaStatementServiceService,
           implementation: caStatementService(files, intake, clock, log),
           access: caStatementAccess,
-          // A reply that is not being read holds up to 1 MiB.
-          limits: { GetCaStatements: { maxCalls: 128 } },
+          limits: { GetCaStatements: { maxCalls: maxStatementCalls } },
         },
       ],
       {

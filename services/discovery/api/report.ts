@@ -35,8 +35,19 @@ export type ParsedReport =
 /** Returns the boot certificate and the node key of a name's lease holder, whose proof has been verified. */
 export type HolderOf = (identity: Identity) => Pick<Report, 'certificateSha256' | 'nodeKey'> | undefined;
 
-const maxEnvelopeBytes = { report: 16_384, certificate: 8192, signature: 1024 } as const;
+/** The content of a node's report. @limit discovery `INVALID_ARGUMENT`. */
+const maxContentBytes = 16_384;
+/** The certificate in a node's report. @limit discovery `INVALID_ARGUMENT`. */
+const maxCertificateBytes = 8192;
+/** The signature of a node's report. @limit discovery `INVALID_ARGUMENT`. */
+const maxSignatureBytes = 1024;
+const maxEnvelopeBytes = {
+  report: maxContentBytes,
+  certificate: maxCertificateBytes,
+  signature: maxSignatureBytes,
+} as const;
 
+/** The labels in a node's report. @limit discovery `INVALID_ARGUMENT`. */
 const maxLabels = 16;
 const maxTrustedCas = 8;
 const digestBytes = 32;

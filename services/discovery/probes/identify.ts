@@ -29,8 +29,11 @@ const maxVersionLength = 128;
 
 const method = NodeAgentServiceService.identify;
 
-/** Any host at a target address can answer, and hundreds of probes run at once. */
-const channelOptions = { ...nodeChannelOptions, 'grpc.max_receive_message_length': 64 << 10 };
+// Any host at a target address can answer, and hundreds of probes run at once.
+/** A reply to a probe. @limit discovery The probe fails. */
+const maxReplyBytes = 64 << 10;
+
+const channelOptions = { ...nodeChannelOptions, 'grpc.max_receive_message_length': maxReplyBytes };
 
 export class GrpcProber implements Prober {
   readonly #options: GrpcProberOptions;

@@ -28,7 +28,8 @@ interface Row {
 const maxWarnings = 20;
 /** A wrong file, such as a log, is rejected early. */
 const maxLeadingInvalidRows = 1000;
-/** Bounds the memory for a broken export: further separators do not split a row. No spreadsheet is this wide. */
+// Bounds the memory for a broken export: further separators do not split a row. No spreadsheet is this wide.
+/** The columns of a targets file. @limit discovery Further columns are ignored. */
 const maxColumns = 20_000;
 const sshPort = ':22';
 

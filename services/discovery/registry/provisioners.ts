@@ -8,6 +8,10 @@ import {
   type LiveProvisioner,
 } from '../../../shared/model/heartbeat.js';
 
+/**
+ * The other provisioners that a discovery instance lists in its reply to a heartbeat.
+ * @limit discovery The provisioner with the oldest heartbeat is not listed.
+ */
 const maxProvisioners = 256;
 
 export class LiveProvisioners {

@@ -9,7 +9,8 @@ export interface Position {
   readonly revision: number;
 }
 
-/** Limits the events that a slow watcher keeps in memory after the ring has overwritten them. */
+// Limits the events that a slow watcher keeps in memory after the ring has overwritten them.
+/** The events in one WatchNodes message. @limit discovery The others follow in further messages. */
 const maxBatchSize = 256;
 
 /** The requested revision has been overwritten, or does not exist yet. */

@@ -22,7 +22,10 @@ export function parseRequest<T>(schema: z.ZodType<T>, request: unknown): T {
   throw invalidRequest(violations);
 }
 
-/** Maximum number of entries in a filter list. */
+/**
+ * The entries in each list of a filter, such as its states, reasons, profiles, findings, healths or exclusions.
+ * @limit runs `INVALID_ARGUMENT`.
+ */
 const maxChoices = 100;
 
 /**
@@ -36,6 +39,7 @@ export function choices<T extends z.ZodType>(item: T, max = maxChoices) {
     .pipe(z.array(item));
 }
 
+/** The characters of an identity, or of a pattern for identities, in a request. @limit runs `INVALID_ARGUMENT`. */
 const maxIdentityLength = 253;
 
 export const invalidIdentityMessage = `is not a valid identity: expected 1 to ${maxIdentityLength} characters from a-z, 0-9, dot, hyphen and underscore`;

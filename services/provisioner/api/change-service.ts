@@ -21,7 +21,15 @@ import { commitArgument, publishingOff, revisionArgument, withRevisionErrors } f
 import { paceArguments } from './rollout-service.js';
 import { served } from './rpcs.js';
 
+/**
+ * The nodes that a request for a change skips, and separately those that it names as reviewed.
+ * @limit rollouts `INVALID_ARGUMENT`. With more reviewed nodes, `apply` sends only its filters.
+ */
 const maxNames = 100_000;
+/**
+ * The characters of a change's title or author.
+ * @limit rollouts The provisioner shortens the text, and keeps only its first line.
+ */
 const maxTitleLength = 200;
 
 const changeArgument = z.string().max(64, 'is too long: expected the ID of a change');

@@ -20,7 +20,8 @@ export interface EventOrigin {
 
 type Details = NonNullable<Event['details']>;
 
-/** The limit for {@link truncatedFields}. */
+// Applies to `truncatedFields`.
+/** A message, a reason or a caller's name in an event. @limit store It is truncated. */
 const maxTextBytes = 4096;
 
 /** Returns a function that serialises an event as slipway.provisioner.v1.Event. */

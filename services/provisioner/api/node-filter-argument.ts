@@ -15,9 +15,14 @@ import { findingCodes } from '../monitoring/diagnosis/rules.js';
 import { SelectionError } from '../monitoring/selection/selector.js';
 import { choices, identityArgument, identityPrefixArgument } from './arguments.js';
 
+/** The labels in a filter for node records. @limit runs `INVALID_ARGUMENT`. */
 const maxLabels = 16;
+/** The identities in a filter for node records. @limit runs `INVALID_ARGUMENT`. */
 const maxIdentities = 1_000;
+/** The data columns in a filter for node records. @limit runs `INVALID_ARGUMENT`. */
 const maxDataFilters = 16;
+/** The characters of a data column's name or pattern in a filter for node records. @limit runs `INVALID_ARGUMENT`. */
+const maxDataTextLength = 253;
 
 const state = z.number().transform((number, context) => {
   const found = nodeStates.find((name) => NodeState[name] === number);
@@ -41,7 +46,9 @@ const findingCode = z.string().transform((text, context) => {
   return z.NEVER;
 });
 
-const shortText = z.string().max(253, 'is too long: expected at most 253 characters');
+const shortText = z
+  .string()
+  .max(maxDataTextLength, `is too long: expected at most ${maxDataTextLength} characters`);
 const dataFilter = z.object({
   column: shortText.regex(/\S/, 'is missing'),
   pattern: shortText.min(1, 'is missing'),

@@ -26,10 +26,17 @@ import { choices, parseRequest } from './arguments.js';
 import { callerOf } from './control-status.js';
 import { served } from './rpcs.js';
 
+/** The keys in one RevokeOperator call. @limit credentials `INVALID_ARGUMENT`. */
+const maxKeysPerCall = 500;
+/** The characters of the operator's name in a RevokeOperator call. @limit credentials The name is truncated. */
+const maxNameLength = 255;
+/** The certificates in one RecordOperators call. @limit credentials `INVALID_ARGUMENT`. */
+const maxCertificatesPerCall = 100;
+
 const keyHashArgument = z.string().toLowerCase().regex(sha256Pattern, 'expected 64 hex digits');
 const revokeSchema = z.object({
-  keyHashes: choices(keyHashArgument, 500).refine((list) => list.length > 0, 'is empty'),
-  name: z.string().transform((name) => storableText(name, 255)),
+  keyHashes: choices(keyHashArgument, maxKeysPerCall).refine((list) => list.length > 0, 'is empty'),
+  name: z.string().transform((name) => storableText(name, maxNameLength)),
 });
 const listSchema = z.object({
   tokenFingerprint: keyHashArgument.optional(),
@@ -42,7 +49,7 @@ const recordSchema = z.object({
       .instanceof(Uint8Array)
       .transform((der) => tryParseCertificate(Buffer.from(der)))
       .pipe(z.instanceof(X509Certificate, { error: 'expected a certificate in DER' })),
-    100,
+    maxCertificatesPerCall,
   ).refine((list) => list.length > 0, 'is empty'),
 });
 

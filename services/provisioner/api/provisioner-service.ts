@@ -47,7 +47,7 @@ import { served } from './rpcs.js';
 import { testHelper } from './test-helper.js';
 import { hostWithRefusals, statusWithRefusals } from './with-refusals.js';
 
-/** Maximum length of a pause or resume message, in characters. */
+/** The characters of a pause or resume message. @limit runs `INVALID_ARGUMENT`. */
 const maxMessageLength = 1024;
 
 const messageSchema = z.object({

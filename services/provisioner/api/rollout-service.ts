@@ -51,7 +51,8 @@ export interface RolloutServiceOptions extends Pick<RolloutContext, 'membership'
   readonly log: Logger;
 }
 
-/** Bounds the validation of one request. */
+// Bounds the validation of one request.
+/** The nodes that one StartRollout request names. @limit rollouts `INVALID_ARGUMENT`. Use UploadRollout. */
 const maxNodesPerRequest = 1_000_000;
 
 export const defaultWaitMs = 600_000;

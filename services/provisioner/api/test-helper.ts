@@ -18,7 +18,8 @@ import type { OperatorControl } from '../operator/operator-control.js';
 import { identityArgument, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
 
-/** Leaves room for the other fields within gRPC's message size limit. */
+// Leaves room for the other fields within gRPC's message size limit.
+/** The input of a dry run. @limit runs `INVALID_ARGUMENT`. */
 const maxInputBytes = 4_000_000;
 
 const identitySchema = z.object({ identity: identityArgument });

@@ -50,8 +50,16 @@ export interface TokenServiceOptions {
   readonly log: Logger;
 }
 
-/** Above the longest duration that the command line accepts. */
-const maxValiditySeconds = 300 * 365 * 86_400;
+// Above the longest duration that the command line accepts.
+/**
+ * The years of validity of a token that the provisioner signs, unless it never expires.
+ * @limit credentials `INVALID_ARGUMENT`.
+ */
+const maxValidityYears = 300;
+const maxValiditySeconds = maxValidityYears * 365 * 86_400;
+
+/** The tokens in one RevokeTokens call. @limit credentials `INVALID_ARGUMENT`. */
+const maxTokensPerCall = 500;
 
 /** Yields whole seconds, or undefined if the duration is unset. */
 function secondsArgument(min: number, max: number, range: string) {
@@ -68,7 +76,7 @@ const ruleSchema = z.object({ name: ruleName });
 const issueSchema = z
   .object({
     uses: z.number().max(maxTokenUses, `expected at most ${maxTokenUses}`),
-    validity: secondsArgument(1, maxValiditySeconds, 'one second to 300 years'),
+    validity: secondsArgument(1, maxValiditySeconds, `one second to ${maxValidityYears} years`),
     neverExpires: z.boolean(),
     identities: choices(z.string().toLowerCase(), maxIdentityPatterns),
     requireApproval: z.boolean(),
@@ -99,10 +107,10 @@ const listSchema = z.object({
 });
 
 const revokeSchema = z.object({
-  fingerprints: choices(z.string().toLowerCase().regex(sha256Pattern, 'expected 64 hex digits'), 500).refine(
-    (list) => list.length > 0,
-    'is empty',
-  ),
+  fingerprints: choices(
+    z.string().toLowerCase().regex(sha256Pattern, 'expected 64 hex digits'),
+    maxTokensPerCall,
+  ).refine((list) => list.length > 0, 'is empty'),
 });
 
 export function tokenService(options: TokenServiceOptions): ServedService {

@@ -15,6 +15,7 @@ import { urlWarnings } from '../state/store/postgres/url-warnings.js';
 
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/;
 const nameFormat = 'a name of 1 to 253 letters, digits, dots, hyphens and underscores';
+/** The file in `cluster.url_file`. @limit store A configuration error. */
 const maxUrlFileBytes = 65_536;
 
 export const clusterFields = z

@@ -10,10 +10,14 @@ import { joinRuleNamePattern, joinRuleNameRule } from '../../../shared/trust/joi
 import { type ClaimConditions, flattenConditions } from '../model/claim-conditions.js';
 import { isSafeKeysUrl, type JoinRuleSettings, perJwtClaims } from '../model/join.js';
 
+/** The join rules. @limit join A configuration error. */
 const maxRules = 100;
-/** A join token carries its rule's patterns, and this many always fit. */
+// A join token carries its rule's patterns, and this many always fit.
+/** The patterns in the `names` of a join rule. @limit join A configuration error. */
 const maxNames = 16;
+/** The characters of a join rule's `issuer`, `keys_url` or `identity`. @limit join A configuration error. */
 const maxTextLength = 2_048;
+/** The levels of a join rule's claims. @limit join A configuration error. */
 const maxClaimDepth = 8;
 
 const expectedUrl = 'an https:// URL without a user name (http:// only on loopback)';

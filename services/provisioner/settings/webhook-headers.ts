@@ -7,8 +7,11 @@ import { isMap } from '../../../shared/config/freeze.js';
 import type { HeaderSource } from '../model/webhook.js';
 import { headerValueProblem } from '../monitoring/webhooks/headers.js';
 
+/** The entries of a webhook's `headers`. @limit webhooks A configuration error. */
 const maxHeaders = 16;
-const namePattern = /^[A-Za-z0-9][\w.-]{0,63}$/;
+/** The characters of a name in a webhook's `headers`. @limit webhooks A configuration error. */
+const maxNameLength = 64;
+const namePattern = /^[A-Za-z0-9][\w.-]*$/;
 
 /** These headers describe the body, the connection or the signature. */
 const reservedNames =
@@ -65,8 +68,8 @@ function nameProblems(headers: unknown): string[] {
   const names = Object.keys(headers);
   if (names.length > maxHeaders) return [`has ${names.length} headers; the limit is ${maxHeaders}`];
   return names.flatMap((name, index) => {
-    if (!namePattern.test(name))
-      return `header ${index + 1} has an invalid name: expected up to 64 letters, digits, dots, hyphens and underscores, followed by ": " and the value`;
+    if (name.length > maxNameLength || !namePattern.test(name))
+      return `header ${index + 1} has an invalid name: expected up to ${maxNameLength} letters, digits, dots, hyphens and underscores, followed by ": " and the value`;
     if (reservedNames.test(name))
       return `${name} is reserved, because the provisioner controls it; remove it`;
     const isRepeated = names.findIndex((other) => other.toLowerCase() === name.toLowerCase()) < index;

@@ -9,8 +9,14 @@ import { eventTypeNames, outcomeNames } from '../api/event-names.js';
 import { type WebhookSettings, webhookNamePattern } from '../model/webhook.js';
 import { headersField } from './webhook-headers.js';
 
+/** The entries of `webhooks`. @limit webhooks A configuration error. */
 const maxWebhooks = 32;
+/** The characters of a webhook's `url`. @limit webhooks A configuration error. */
 const maxUrlLength = 4096;
+/** A webhook's `batch`, which is the events in one request. @limit webhooks A configuration error. */
+const maxBatchEvents = 1_000;
+/** A webhook's `timeout`, after which a request is retried. @limit webhooks A configuration error. */
+const maxTimeoutMs = 60_000;
 const defaultIntervalMs = 60_000;
 
 const webhook = z
@@ -48,7 +54,7 @@ const webhook = z
       outcomes: enumNames(outcomeNames, /^OUTCOME_/).describe(
         'Unless the list is empty, send only `RUN_FINISHED` events with these outcomes.',
       ),
-      batch: wholeNumber(1, 1_000)
+      batch: wholeNumber(1, maxBatchEvents)
         .default(1)
         .describe(
           'For `cloudevents`: the most events in one request. Raise it for a large fleet, because ' +
@@ -61,7 +67,7 @@ const webhook = z
           description: 'For `slack`: the shortest time between messages.',
           defaultText: `\`${formatDuration(defaultIntervalMs)}\``,
         }),
-      timeout: duration({ min: '100ms', max: '1m' })
+      timeout: duration({ min: '100ms', max: formatDuration(maxTimeoutMs) })
         .prefault('10s')
         .describe('The time limit for one request.'),
     },

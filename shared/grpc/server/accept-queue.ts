@@ -30,9 +30,14 @@ export interface AcceptQueueOptions<T> {
  */
 const slotTimeoutMs = 1000;
 
-/** Callers time out after a few seconds, so there is no point in queueing for longer. */
+// Callers time out after a few seconds, so there is no point in queueing for longer.
+/** The time that a connection to `listen_nodes` waits to be served. @limit discovery The connection is closed. */
 const maxWaitMs = 2000;
 
+/**
+ * The connections to `listen_nodes` that wait to be served.
+ * @limit discovery The oldest from the busiest address is closed.
+ */
 const maxWaiting = 4096;
 
 const sweepIntervalMs = 100;

@@ -32,14 +32,25 @@ export interface MethodLimits {
 /** Limits for a service, keyed by RPC name, such as `WatchNodes`. */
 export type LimitTable = Readonly<Record<string, MethodLimits>>;
 
-/** The hard limit of gRPC core. */
+// The hard limit of gRPC core.
+/** A call's metadata. @limit grpc `RESOURCE_EXHAUSTED`, `REQUEST_TOO_LARGE`. */
 const maxMetadataBytes = 16 << 10;
 
 /** An estimate of the objects behind an open call. */
 const callOverheadBytes = 16 << 10;
 
-/** The time to send a single request. A large one gets longer, in proportion to the method's size limit. */
-const requestTimeout = { minMs: 30_000, bytesPerMs: 16 } as const;
+/**
+ * The time to send a request. An RPC with a large size limit allows the time that this size takes at the slowest upload
+ * rate.
+ * @limit grpc `DEADLINE_EXCEEDED`, `REQUEST_TIMEOUT`.
+ */
+const minRequestTimeoutMs = 30_000;
+
+/**
+ * The slowest upload rate, in bytes per second, at which a request of an RPC's largest size arrives in time.
+ * @limit grpc `DEADLINE_EXCEEDED`, `REQUEST_TIMEOUT`.
+ */
+const requestBytesPerSecond = 16_000;
 
 const retryAfterMs = 1000;
 
@@ -118,7 +129,7 @@ export class CallLimits {
   };
 
   #awaitRequest(call: BaseCall, maxBytes: number): void {
-    const ms = Math.max(requestTimeout.minMs, maxBytes / requestTimeout.bytesPerMs);
+    const ms = Math.max(minRequestTimeoutMs, (1000 * maxBytes) / requestBytesPerSecond);
     const timer = this.#clock.setTimer(ms, () => {
       const message = `the request did not arrive within ${Math.round(ms / 1000)} s`;
       refuse(call, new RpcError(status.DEADLINE_EXCEEDED, message, { reason: 'REQUEST_TIMEOUT' }));

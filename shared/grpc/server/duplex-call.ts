@@ -35,9 +35,17 @@ export interface DuplexHandler<Req> {
 /** The memory that a queued message takes besides its payload, so that tiny messages are bounded too. */
 const messageOverheadBytes = 256;
 
+/**
+ * The time to send the first message of CallHome or OpenTunnel.
+ * @limit discovery `DEADLINE_EXCEEDED`, `REQUEST_TIMEOUT`.
+ */
 const firstMessageTimeoutMs = 10_000;
 
-/** How long the peer has to read the last messages and end its side. grpc-js would wait forever. */
+// The peer has to read the last messages and end its side. grpc-js would wait forever.
+/**
+ * The time to close a CallHome or OpenTunnel stream after discovery has ended it.
+ * @limit discovery The stream is reset.
+ */
 const closeTimeoutMs = 30_000;
 
 /** Creates a bidirectional-streaming handler. */

@@ -6,7 +6,7 @@ import { ServerCredentials } from '@grpc/grpc-js';
 import { minVersion } from '../../tls/handshake.js';
 import type { TlsFiles, TlsMaterial } from '../../tls/tls-files.js';
 
-/** A socket is closed if its handshake takes longer than this. */
+/** A TLS handshake. @limit grpc The connection is closed. */
 const defaultHandshakeMs = 10_000;
 
 /**

@@ -110,12 +110,21 @@ export interface RunningServer {
   stop(graceMs: number): Promise<void>;
 }
 
+// Each stream costs about 10 kB, and unauthenticated peers can open health streams.
+/** The concurrent calls on one connection to a service's `listen`. @limit grpc The client queues further calls. */
+const maxCallsPerConnection = 100;
+
+/**
+ * A request, before and after decompression, unless its RPC or listener has another limit.
+ * @limit grpc `RESOURCE_EXHAUSTED`, `REQUEST_TOO_LARGE`.
+ */
+const defaultRequestBytes = 4 << 20;
+
 export const defaultServerOptions: Readonly<ServerOptions> = Object.freeze({
   'grpc.keepalive_time_ms': 20_000,
   'grpc.keepalive_timeout_ms': 10_000,
-  // Each stream costs about 10 kB, and unauthenticated peers can open health streams.
-  'grpc.max_concurrent_streams': 100,
-  'grpc.max_receive_message_length': 4 << 20,
+  'grpc.max_concurrent_streams': maxCallsPerConnection,
+  'grpc.max_receive_message_length': defaultRequestBytes,
   // Must stay enabled. Otherwise grpc-js does not track its sessions, and forceShutdown leaves them open.
   'grpc.enable_channelz': 1,
 });
@@ -127,13 +136,33 @@ const noQuotas: Pick<ConnectionLimiter, 'add' | 'markAuthenticated' | 'accountOf
   accountOf: () => ({ charge: () => true }),
 };
 
+/** The connections of anonymous peers to a service's `listen`. @limit grpc [Eviction](#quotas). */
+const maxAnonymousConnections = 256;
+/** The memory for the calls of anonymous peers on a service's `listen`. @limit grpc [Eviction](#quotas). */
+const maxAnonymousBytes = 16 << 20;
+/**
+ * The connections to a service's `listen` of peers with a role, or of all peers without TLS.
+ * @limit grpc [Eviction](#quotas).
+ */
+const maxAuthenticatedConnections = 4096;
+/**
+ * The memory for the calls on a service's `listen` of peers with a role, or of all peers without TLS.
+ * @limit grpc [Eviction](#quotas).
+ */
+const maxAuthenticatedBytes = 128 << 20;
+
 const defaultQuotas: Quotas = {
-  anonymous: { connections: 256, bytes: 16 << 20 },
-  authenticated: { connections: 4096, bytes: 128 << 20 },
+  anonymous: { connections: maxAnonymousConnections, bytes: maxAnonymousBytes },
+  authenticated: { connections: maxAuthenticatedConnections, bytes: maxAuthenticatedBytes },
 };
 
 /** Health and reflection requests hold little more than a name. */
-const nameRequestLimits = { maxRequestBytes: 1024, maxRequests: 1000 } as const;
+const nameRequestLimits = {
+  /** A health or reflection request. @limit grpc `RESOURCE_EXHAUSTED`, `REQUEST_TOO_LARGE`. */
+  maxRequestBytes: 1024,
+  /** The requests on one reflection stream. @limit grpc `RESOURCE_EXHAUSTED`, `REQUEST_TOO_LARGE`. */
+  maxRequests: 1000,
+} as const;
 
 /**
  * Starts a server.

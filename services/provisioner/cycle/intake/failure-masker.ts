@@ -27,6 +27,10 @@ export interface FailureMaskerOptions extends Pick<Runtime, 'clock' | 'log' | 's
   readonly owns: (identity: Identity) => boolean;
 }
 
+/**
+ * The time for the provisioner to read a node's secrets from the store, for masking.
+ * @limit agent A failure that the agent has not masked may keep only its summary.
+ */
 const lookupTimeoutMs = 5_000;
 
 const withheldNote =

@@ -116,7 +116,10 @@ export interface NodeClientOptions {
   readonly observer: AttemptObserver;
 }
 
-/** Size limit for all replies except inventories. */
+/**
+ * A node's reply, except its inventory, to which `max_inventory` applies.
+ * @limit runs The run fails with `MESSAGE_TOO_LARGE`.
+ */
 export const maxReplyBytes = 1 << 20;
 /** The 64 KiB of output that the contract allows, and its encoding. */
 const maxHookOutputReplyBytes = 65 << 10;

@@ -3,7 +3,11 @@
 import { fitsSecretLimits, type NamedSecret } from '../../../../shared/model/node-files.js';
 import type { HelperReply } from '../../model/helper.js';
 
-/** Limits the cost of the search. */
+// Limits the cost of the search.
+/**
+ * A node's files with secrets, for [masking](agent.md#hooks-and-secrets) by its agent.
+ * @limit agent The agent does not receive the secrets' values, so only the provisioner masks them.
+ */
 const maxContentBytes = 2 ** 20;
 
 /**

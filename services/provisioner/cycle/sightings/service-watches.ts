@@ -14,7 +14,7 @@ export interface ServiceWatchesOptions extends Omit<WatchOptions, 'address'> {
 
 export const lookupIntervalMs = 5_000;
 
-/** Only this many addresses of one name are watched. */
+/** The addresses of one name in `discovery`. @limit runs The others are not watched, with a warning. */
 export const maxAddresses = 64;
 
 /** Some DNS servers answer with a subset, so a connected instance is dropped only after this many answers omit it. */

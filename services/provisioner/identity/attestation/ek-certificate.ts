@@ -5,6 +5,7 @@
 import { type KeyObject, X509Certificate } from 'node:crypto';
 import { isSelfSigned } from '../../../../shared/tls/certificate-chain.js';
 
+/** The intermediate certificates from a TPM. @limit join The others are ignored. */
 const maxIntermediates = 8;
 
 /**

@@ -31,6 +31,7 @@ type Options = Pick<Runtime, 'clock' | 'log'>;
 
 /** A read error can end without a change to the file. */
 const retryIntervalMs = 30_000;
+/** The CAs in `attestation.tpm_ca`, if the file is PEM. A DER file holds one. @limit join The file is rejected. */
 const maxAuthorities = 1_000;
 
 /** One file, of which the last valid content is in use. */

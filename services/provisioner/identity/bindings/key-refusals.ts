@@ -56,6 +56,7 @@ const reasons = [
   ...tpmReasons,
 ] as const;
 
+/** The pending machines that are listed. @limit credentials The others appear as these are approved. */
 export const maxPendingMachines = 1_000;
 
 export class KeyRefusals {

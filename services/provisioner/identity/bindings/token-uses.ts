@@ -21,7 +21,11 @@ type Times = z.infer<typeof tokenTimesSchema>;
 
 const space = 'uses';
 const noTimes: Times = { expiresAt: 0, notBefore: 0 };
-/** The margin covers members whose clocks differ. */
+// The margin covers members whose clocks differ.
+/**
+ * The time after its expiry for which a token stays listed and counted.
+ * @limit credentials The token's entry and its count of uses can be deleted.
+ */
 export const keptAfterExpiryMs = 86_400_000;
 const concurrentDeletions = 16;
 

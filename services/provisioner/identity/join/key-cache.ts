@@ -3,9 +3,16 @@
 import type { JWTVerifyGetKey } from 'jose';
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
 
-/** A key that the issuer has withdrawn is accepted for this long. */
+/**
+ * The time for which an issuer's key set is cached.
+ * @limit join The set is loaded again, so a withdrawn key is no longer accepted. A key that the issuer adds is accepted
+ * at once.
+ */
 const ttlMs = 60_000;
-/** The cached keys stay in use for this long if they cannot be reloaded. */
+/**
+ * The age of an issuer's cached key set while it cannot be loaded again.
+ * @limit join The issuer's JWTs are not accepted.
+ */
 const maxStaleMs = 3_600_000;
 /** Any machine with a token can cause a reload, by presenting an unknown key. */
 const minReloadIntervalMs = 1_000;

@@ -6,7 +6,7 @@ import { createPublicKey } from 'node:crypto';
 import { createLocalJWKSet, type JWTVerifyGetKey } from 'jose';
 import * as z from 'zod';
 import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
-import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
+import { readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
 import { requestWithin } from '../../../../shared/http/request.js';
 import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
 import { parseJson, toPlain } from '../../content/helper/json.js';
@@ -14,8 +14,10 @@ import { isSafeKeysUrl, type JoinRuleSettings } from '../../model/join.js';
 
 export type KeySource = Pick<JoinRuleSettings, 'issuer' | 'keys_url' | 'keys_file' | 'ca_file'>;
 
+/** A request for an issuer's key set. @limit join The request fails. */
 const requestTimeoutMs = 5_000;
-const maxDocumentBytes = maxFileBytes.credential;
+/** An issuer's key set. @limit join The set is not loaded. */
+const maxDocumentBytes = 2 ** 20;
 
 const keySetSchema = z.object({ keys: z.array(z.looseObject({})) });
 const discoverySchema = z.object({ issuer: z.string(), jwks_uri: z.string() });

@@ -16,7 +16,8 @@ export interface ExpectedJwt {
   readonly now: number;
 }
 
-/** A JWT is presented as soon as it is issued, so the issuer's clock may be this far ahead. */
+// A JWT is presented as soon as it is issued, so the issuer's clock may be this far ahead.
+/** The seconds by which the `nbf` of a machine's JWT is in the future. @limit join The JWT is rejected. */
 const maxSkewSeconds = 60;
 
 const unknownSigner = invalidJwt("is not signed by any of the issuer's keys");

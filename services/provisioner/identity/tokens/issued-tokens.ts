@@ -54,7 +54,8 @@ export interface IssuedTokensOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly revocations: Pick<Revocations, 'all'>;
 }
 
-/** Concurrent calls and a restore can exceed it. */
+// Concurrent calls and a restore can exceed it.
+/** The listed tokens that the provisioner has signed. @limit credentials `RESOURCE_EXHAUSTED`, `TOKENS_LIMIT`. */
 export const maxIssuedTokens = 10_000;
 
 export class TokensLimitError extends Error {

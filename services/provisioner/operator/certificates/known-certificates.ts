@@ -22,7 +22,10 @@ export interface KnownCertificatesOptions {
   readonly limit?: number;
 }
 
-/** Above it, the certificates that expire first are dropped. */
+/**
+ * The operators' certificates that are listed.
+ * @limit credentials Those that expire first are dropped, and `operator list` and `operator revoke` report the gap.
+ */
 const maxOperatorCertificates = 5_000;
 
 const syncIntervalMs = 10_000;

@@ -22,9 +22,29 @@ export interface AnnouncerOptions extends Pick<Runtime, 'clock' | 'signal'> {
 
 /** A change waits at least this long, because an event that carries it often follows. */
 const tickMs = 1_000;
+/**
+ * The `ADDRESS_CHANGED` and `NODE_CHANGED` events per second from one provisioner.
+ * @limit store They are delayed, and merged with the node's later changes. A deletion is not delayed.
+ */
 const maxEventsPerTick = 100;
 /** A node behind a NAT pool can have another address at each check-in, so its interval doubles with each event. */
-const backoff = { initialMs: 5_000, maxMs: 30 * 60_000, resetAfterMs: 60 * 60_000 } as const;
+const backoff = {
+  /**
+   * The shortest interval between one node's `ADDRESS_CHANGED` and `NODE_CHANGED` events. It doubles with each event.
+   * @limit store An earlier event is delayed, and merged with the node's later changes.
+   */
+  initialMs: 5_000,
+  /**
+   * The longest interval that is imposed between one node's `ADDRESS_CHANGED` and `NODE_CHANGED` events.
+   * @limit store The interval stops doubling.
+   */
+  maxMs: 30 * 60_000,
+  /**
+   * The time without `ADDRESS_CHANGED` and `NODE_CHANGED` events for which a node keeps its longer interval.
+   * @limit store The interval is reset.
+   */
+  resetAfterMs: 60 * 60_000,
+} as const;
 const maxThrottledNodes = 1_000_000;
 
 export class Announcer implements EventSink {

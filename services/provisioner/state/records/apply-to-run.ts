@@ -4,7 +4,9 @@ import type { EventOf, ProvisioningEvent } from '../../model/event.js';
 import type { RecordedRun } from '../../model/node-record.js';
 import { storableText } from './storable-text.js';
 
+/** The characters of a message in a node record. @limit store The message is truncated. */
 export const maxMessageLength = 1_000;
+/** The characters of a failed activation's message in a node record. @limit store The message is truncated. */
 const maxActivationMessageLength = 4_096;
 
 export function startedRun({ runId, fence, bootId }: EventOf<'RUN_STARTED'>, at: number): RecordedRun {

@@ -41,13 +41,18 @@ export interface EventLogOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly lingerMs?: number;
 }
 
+/**
+ * The events that wait for a failing disk or for a cluster's database.
+ * @limit store Events are dropped, and subscribers receive a gap.
+ */
 export const defaultMaxPendingBytes = 64 * 1024 * 1024;
 /** The number of records added, and the number removed, per write. It shrinks when a write fails. */
 const batch = { max: 1_000, min: 16 } as const;
 /** A write of fifty events costs about as much as a write of one, and each write may wake subscribers. */
 export const defaultLingerMs = 50;
 const retryMs = 1_000;
-/** How long events stay buffered while writes fail. A shorter outage loses nothing. */
+// A shorter outage loses nothing.
+/** The time that events wait for a failing disk. @limit store They are dropped, and subscribers receive a gap. */
 const writeRetryTimeoutMs = 5_000;
 /** How often retention is applied while no events are published. */
 const idleRetentionCheckMs = 60_000;

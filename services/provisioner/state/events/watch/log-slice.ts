@@ -24,10 +24,14 @@ export interface LogSlice {
   readonly parts: readonly Part[];
 }
 
-/** The maximum number of events per message. */
+/** The events in one WatchEvents message. @limit store The others follow in further messages. */
 export const maxBatchEvents = 256;
 
-/** The size limit per message, unless a single event is larger. gRPC clients accept 4 MiB by default. */
+// gRPC clients accept 4 MiB by default.
+/**
+ * A WatchEvents message, a ListEvents page or a webhook request, unless it has a single event.
+ * @limit store The other events follow in further messages, pages or requests.
+ */
 export const maxBatchBytes = 1 << 20;
 
 /**

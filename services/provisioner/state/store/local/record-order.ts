@@ -25,9 +25,24 @@ interface Listing {
   position: number;
 }
 
+/**
+ * The lists of node records whose order the embedded store caches between pages.
+ * @limit runs The next page sorts the records again.
+ */
+const maxListings = 16;
+/**
+ * The time for which the embedded store caches the order of a list of node records.
+ * @limit runs The next page sorts the records again.
+ */
+const listingTtlMs = 60_000;
+
 /** Sorts the records once for a listing of several pages, so that each further page reads only its own part. */
 export class RecordPager {
-  readonly #listings = new LRUCache<string, Listing>({ max: 16, ttl: 60_000, ttlAutopurge: true });
+  readonly #listings = new LRUCache<string, Listing>({
+    max: maxListings,
+    ttl: listingTtlMs,
+    ttlAutopurge: true,
+  });
 
   /**
    * Returns the next matching records. A record that is created or starts to match after the second page can be missing.

@@ -60,7 +60,13 @@ export interface PoolLimits {
   readonly timeoutMs: number;
 }
 
-const defaultLimits: PoolLimits = { connections: 8, timeoutMs: 5_000 };
+/**
+ * A connection attempt to one database server, or a statement.
+ * @limit store It is treated as an outage, and retried.
+ */
+export const defaultTimeoutMs = 5_000;
+
+const defaultLimits: PoolLimits = { connections: 8, timeoutMs: defaultTimeoutMs };
 const int8 = 20;
 
 /** Returns the name of a site's schema. It needs no quoting, and differs for sites that differ only in case. */

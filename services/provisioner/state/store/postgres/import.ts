@@ -19,7 +19,11 @@ export interface CopiedCounts {
   counters: number;
 }
 
-const bulkLimits = { connections: 1, timeoutMs: 60_000 };
+const bulkLimits = {
+  connections: 1,
+  /** A stall of an ExportStore caller, with PostgreSQL. @limit store `UNAVAILABLE`, `STORE_UNAVAILABLE`. */
+  timeoutMs: 60_000,
+};
 
 /**
  * If it fails, the database stays empty.

@@ -4,7 +4,7 @@ import type { Secret } from '../../../../../shared/trust/secret.js';
 import type { KeyedStore } from '../keyed-store.js';
 import type { NodeRecordStore } from '../node-record-store.js';
 import type { SharedLogStore } from '../shared-log-store.js';
-import { type Database, DatabaseError } from './database.js';
+import { type Database, DatabaseError, defaultTimeoutMs } from './database.js';
 import { openDatabase, type SchemaOptions, toStartError } from './open-database.js';
 import { hasKeyedData, PostgresKeyedStore } from './postgres-keyed.js';
 import { PostgresLogStore } from './postgres-log-store.js';
@@ -33,7 +33,7 @@ export interface PostgresStores {
 }
 
 /** One connection each for appending, for polling the head and for the pause. */
-const writerLimits = { connections: 3, timeoutMs: 5_000 };
+const writerLimits = { connections: 3, timeoutMs: defaultTimeoutMs };
 
 /** @throws StartError */
 export async function openPostgres(options: PostgresOptions): Promise<PostgresStores> {

@@ -9,10 +9,10 @@ import {
   type PutOptions,
   type PutResult,
 } from '../keyed-store.js';
-import type { Database, Queryable } from './database.js';
+import { type Database, defaultTimeoutMs, type Queryable } from './database.js';
 import { chunks, perStatement } from './postgres-records.js';
 
-const poolLimits = { connections: 3, timeoutMs: 5_000 };
+const poolLimits = { connections: 3, timeoutMs: defaultTimeoutMs };
 
 export class PostgresKeyedStore implements KeyedStore<string> {
   readonly #shared: Database;

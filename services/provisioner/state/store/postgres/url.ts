@@ -1,5 +1,6 @@
 // Parses and validates PostgreSQL connection URLs in libpq's format, without revealing their password.
 
+/** The characters of `cluster.url`. @limit store A configuration error. */
 const maxUrlLength = 4_096;
 const expected = 'expected a URL such as postgres://slipway:PASSWORD@db.example.net:5432/slipway';
 const encodingHint = 'percent-encode @, :, /, ?, # and % in the password';

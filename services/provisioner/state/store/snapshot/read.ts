@@ -24,6 +24,7 @@ export interface SnapshotSummary {
   readonly positions: Map<number, number>;
 }
 
+/** A line of the store in a backup. @limit commands `backup` and `restore` fail and change nothing. */
 const maxLineBytes = 16 << 20;
 
 /** Its methods throw a StartError if the snapshot is invalid. */
