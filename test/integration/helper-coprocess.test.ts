@@ -40,6 +40,7 @@ async function createPool(body: string, clock: FakeClock, pipes = new PipePool((
   const setup: Setup = {
     mode: 'persistent',
     command: [await harness.script(body)],
+    codeFiles: [],
     env: Object.fromEntries(Object.entries(harness.env).map(([name, value]) => [name, value ?? ''])),
     timeoutMs: 5_000,
     maxOutputBytes: 1_000,

@@ -11,6 +11,7 @@ function setupOf(script: string): Setup {
   return {
     mode: 'exec',
     command: ['/bin/sh', '-c', script],
+    codeFiles: [],
     env: { PATH: process.env.PATH ?? '' },
     timeoutMs: 5_000,
     maxOutputBytes: 1_000,

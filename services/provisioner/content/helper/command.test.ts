@@ -3,7 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { processUser } from '../../../../shared/files/process-user.js';
-import { CommandError, findCommandProblem, findStartProblem, parseHelperCommand } from './command.js';
+import {
+  CommandError,
+  codeFilesOf,
+  findCommandProblem,
+  findStartProblem,
+  parseHelperCommand,
+} from './command.js';
 
 let folder: string;
 
@@ -93,4 +99,17 @@ test("reports an interpreter's missing script, and CRLF after env", async () => 
   expect(await findCommandProblem(['/bin/sh', '-c', 'true'], '')).toBeUndefined();
   const script = await file('dos', '#!/usr/bin/env sh\r\n');
   expect(await findCommandProblem([script], '')).toContain('Windows line endings');
+});
+
+test.each([
+  ['/opt/helper --db /var/nodes.db', ['/opt/helper']],
+  ['helper', ['/a/helper', '/b/helper']],
+  ['/bin/python3 /opt/helper /var/requests.log', ['/bin/python3', '/opt/helper']],
+  ['/bin/python3 -u script.py', ['/bin/python3', 'script.py']],
+  ['/bin/env A=1 /bin/ruby /opt/helper', ['/bin/env', '/opt/helper']],
+  ['/bin/node --import tsx lines.ts', ['/bin/node', 'lines.ts']],
+  ['/bin/java -jar helper.jar', ['/bin/java', 'helper.jar']],
+  ['/bin/python3 -m helper nodes.db', ['/bin/python3']],
+])('the code of "%s" is in %j', (text, files) => {
+  expect(codeFilesOf(parseHelperCommand(text), '/a:/b')).toEqual(files);
 });

@@ -1,4 +1,4 @@
-// Parses the `helper` setting and diagnoses why its program cannot be started.
+// Parses the `helper` setting, finds the files of its code, and diagnoses why its program cannot be started.
 
 import { access, constants, open, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -35,6 +35,27 @@ function split(text: string): string[] {
 }
 
 const interpreters = /^(?:(?:ba|da|k|z)?sh|python[\d.]*|ruby|perl|node)$/;
+const scriptName = /\.(?:(?:ba)?sh|pyz?|rb|pl|php|lua|jar|[cm]?[jt]s)$/;
+
+/**
+ * Returns the paths that can hold the helper's code: the program, in each folder of PATH if it has no slash, and its
+ * scripts. An argument is a script if it directly follows an interpreter, or has a script's extension. Other arguments
+ * are left out, because they can name a log or a database that the helper writes with every request.
+ *
+ * @param path the value of PATH
+ */
+export function codeFilesOf(command: HelperCommand, path: string | undefined): string[] {
+  const [program, ...args] = command;
+  const scripts = args.filter((arg, index) => {
+    const previous = basename(command[index] ?? '');
+    return !arg.startsWith('-') && (interpreters.test(previous) || scriptName.test(arg));
+  });
+  return [...(program.includes('/') ? [program] : searchPath(program, path)), ...scripts];
+}
+
+function searchPath(program: string, path: string | undefined): string[] {
+  return (path ?? '').split(':').map((folder) => join(folder === '' ? '.' : folder, program));
+}
 
 /**
  * Checks the program and, if it is an interpreter, its script.
@@ -88,10 +109,8 @@ export async function findStartProblem(
   path: string | undefined,
 ): Promise<string | undefined> {
   if (program.includes('/')) return fileProblem(program);
-  const folders = (path ?? '').split(':');
   let problem: string | undefined;
-  for (const folder of folders) {
-    const file = join(folder === '' ? '.' : folder, program);
+  for (const file of searchPath(program, path)) {
     const candidateProblem = await fileProblem(file);
     if (candidateProblem === undefined) return undefined;
     // The operating system also continues the search. If that fails, report the first file that exists.

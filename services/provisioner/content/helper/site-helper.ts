@@ -12,14 +12,14 @@ import {
 import type { HelperFailureReason } from '../../model/outcome.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { Span } from '../../model/trace.js';
-import { findCommandProblem, type HelperCommand } from './command.js';
+import { codeFilesOf, findCommandProblem, type HelperCommand } from './command.js';
 import type { HelperDryRun, HelperDryRunner } from './dry-run.js';
 import { encodeInput } from './input.js';
 import { interpretHelperResult, isWrongNodeError, maxOutputBytes } from './interpret-result.js';
 import { type ProgramRunner, Spawner } from './spawner/client.js';
 import { type ProgramResult, SpawnerLostError } from './spawner/connection.js';
 import { asLine } from './spawner/persistent/line.js';
-import { describeLoss, isCleanExit } from './spawner/persistent/loss.js';
+import { describeLoss, isExpected } from './spawner/persistent/loss.js';
 import type { HelperMode } from './spawner/protocol.js';
 
 /** One completed helper call, for metrics. Aborted calls are not recorded. */
@@ -62,11 +62,18 @@ export function createHelper(options: SiteHelperOptions): SiteHelper {
   const { command, mode, timeoutMs, clock, log } = options;
   const env = helperEnvironment(options.env);
   const runner = new Spawner({
-    setup: { mode, command, env, timeoutMs, maxOutputBytes: maxOutputBytes(options.filesEnabled) },
+    setup: {
+      mode,
+      command,
+      codeFiles: codeFilesOf(command, env.PATH),
+      env,
+      timeoutMs,
+      maxOutputBytes: maxOutputBytes(options.filesEnabled),
+    },
     clock,
     onGone: (loss) => {
       const { stderr } = loss;
-      log[isCleanExit(loss) ? 'info' : 'warn'](
+      log[isExpected(loss) ? 'info' : 'warn'](
         { event: 'helper_process_ended', ...(stderr !== '' && { stderr }) },
         describeLoss(loss),
       );

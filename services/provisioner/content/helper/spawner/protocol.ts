@@ -14,6 +14,8 @@ export const maxStderrBytes = 2_048;
 export interface Setup {
   readonly mode: HelperMode;
   readonly command: readonly [program: string, ...args: string[]];
+  /** Persistent processes are replaced when one of these paths changes. */
+  readonly codeFiles: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   /** The time from a helper's start, or from a persistent request, until the process group is killed. */
   readonly timeoutMs: number;
@@ -60,8 +62,8 @@ export interface ProgramReport {
 
 /** Describes a persistent process that ended without failing a run. */
 export interface ProcessLoss {
-  /** PROTOCOL_ERROR means that it wrote to stdout while idle. */
-  readonly cause: Exit | Closed | { readonly kind: 'PROTOCOL_ERROR' };
+  /** PROTOCOL_ERROR means that it wrote to stdout while idle, and OUTDATED that its code has changed. */
+  readonly cause: Exit | Closed | { readonly kind: 'PROTOCOL_ERROR' } | { readonly kind: 'OUTDATED' };
   /** True if it had a request, which is retried on another process. */
   readonly hadRequest: boolean;
   /** The number of inputs that it answered. */

@@ -26,6 +26,7 @@ type Cause =
   | Exit
   | Closed
   | { readonly kind: 'PROTOCOL_ERROR'; readonly fault?: 'MULTIPLE_LINES' | 'INPUT_NOT_READ' }
+  | { readonly kind: 'OUTDATED' }
   | { readonly kind: 'TOO_LARGE' | 'TIMED_OUT' | 'KILLED' };
 
 /** The result of one request. */
@@ -107,7 +108,7 @@ export class Coprocess {
   }
 
   /** Kills the process group. */
-  kill(kind: 'TIMED_OUT' | 'KILLED'): void {
+  kill(kind: 'TIMED_OUT' | 'KILLED' | 'OUTDATED'): void {
     this.#end({ kind });
   }
 
@@ -230,7 +231,8 @@ export class Coprocess {
     this.#request = undefined;
     const isRetryable = endedOnItsOwn && this.#answered > 0 && request?.answer.hasBegun === false;
     const failsNoRun = request === undefined || isRetryable;
-    const isLoss = !this.#isStopping && (endedOnItsOwn || cause.kind === 'PROTOCOL_ERROR') && failsNoRun;
+    const isReportable = endedOnItsOwn || cause.kind === 'PROTOCOL_ERROR' || cause.kind === 'OUTDATED';
+    const isLoss = !this.#isStopping && isReportable && failsNoRun;
     const stderr = this.#stderr.toString();
     this.#onGone(
       isLoss ? { cause, hadRequest: request !== undefined, answered: this.#answered, stderr } : undefined,
@@ -253,8 +255,10 @@ function endOf(cause: Cause, answered: number): ProgramEnd {
     case 'PROTOCOL_ERROR':
       return { kind: 'PROTOCOL_ERROR', fault: cause.fault ?? 'MULTIPLE_LINES' };
     case 'TOO_LARGE':
+      return { kind: 'TOO_LARGE' };
     case 'KILLED':
-      return { kind: cause.kind };
+    case 'OUTDATED':
+      return { kind: 'KILLED' };
   }
 }
 

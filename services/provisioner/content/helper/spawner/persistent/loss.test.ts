@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ProcessLoss } from '../protocol.js';
-import { describeLoss, isCleanExit } from './loss.js';
+import { describeLoss, isExpected } from './loss.js';
 
 const exited = (code: number | null, signal: string | null = null) =>
   ({ kind: 'EXITED', code, signal }) as const;
@@ -43,7 +43,7 @@ test.each<[ProcessLoss['cause'], boolean, number, string]>([
 
 test('only exit code 0 is a clean exit', () => {
   const isFine = (cause: ProcessLoss['cause']) =>
-    isCleanExit({ cause, hadRequest: false, answered: 1, stderr: '' });
+    isExpected({ cause, hadRequest: false, answered: 1, stderr: '' });
   expect([exited(0), exited(1), exited(null, 'SIGTERM'), unsolicitedOutput].map(isFine)).toEqual([
     true,
     false,

@@ -17,9 +17,12 @@ export function describeLoss({ cause, hadRequest, answered }: ProcessLoss): stri
   if (cause.kind === 'PROTOCOL_ERROR') {
     return `a helper process wrote to standard output without being asked, ${after}, and was killed; ${next}`;
   }
+  if (cause.kind === 'OUTDATED')
+    return `a helper process was replaced ${after}, because the helper's file changed`;
   return `a helper process ${describeEnd(cause)} ${after}; ${next}`;
 }
 
-export function isCleanExit({ cause }: ProcessLoss): boolean {
-  return cause.kind === 'EXITED' && cause.code === 0;
+/** Returns true if the end of the process is no sign of a fault. */
+export function isExpected({ cause }: ProcessLoss): boolean {
+  return cause.kind === 'OUTDATED' || (cause.kind === 'EXITED' && cause.code === 0);
 }

@@ -1,11 +1,12 @@
 // Pool of persistent helper processes, started on demand. It grows to the peak number of concurrent requests, which the
-// caller must limit.
+// caller must limit. After the helper's code has changed, a process finishes its request and gets no other.
 
 import { type Clock, sleep } from '../../../../../../shared/async/clock.js';
 import { launch } from '../launch.js';
 import type { PipePool } from '../pipes.js';
 import type { Setup } from '../protocol.js';
 import type { ProcessGroupListener, Program, ProgramEvents, ProgramSource } from '../source.js';
+import { CodeVersion } from './code-version.js';
 import { Coprocess, flushIo } from './coprocess.js';
 import { type CoprocessProvider, PersistentRequest } from './request.js';
 
@@ -20,7 +21,9 @@ export class CoprocessPool implements ProgramSource, CoprocessProvider {
   readonly #pipes: PipePool;
   readonly #clock: Clock;
   readonly #groups: ProcessGroupListener;
-  readonly #all = new Set<Coprocess>();
+  readonly #code: CodeVersion;
+  /** Each process, with the version of the code from which it was started. */
+  readonly #all = new Map<Coprocess, string>();
   /** Ordered by idle time, longest first. */
   readonly #idle: Coprocess[] = [];
   /** Starts are serialised so that they share batches of pipes. */
@@ -33,16 +36,27 @@ export class CoprocessPool implements ProgramSource, CoprocessProvider {
     this.#pipes = pipes;
     this.#clock = clock;
     this.#groups = groups;
+    this.#code = new CodeVersion(setup.codeFiles, clock);
   }
 
   async start(input: Buffer, events: ProgramEvents): Promise<Program> {
     return new PersistentRequest(this, input, this.#setup.timeoutMs, this.#clock, events);
   }
 
+  checkCode(): Promise<void> {
+    return this.#code.refresh();
+  }
+
   async take(): Promise<Coprocess> {
     for (;;) {
       const next = this.#idle.shift();
       if (next === undefined) return this.takeFresh();
+      if (!next.isReady) continue;
+      if (this.#all.get(next) !== this.#code.current) {
+        // Closing its input is not safe: a shell would leave its loop, and run the edited file from the old offset.
+        next.kill('OUTDATED');
+        continue;
+      }
       const left = next.answeredAt + minIdleMs - this.#clock.monotonic();
       if (left > 0) await sleep(this.#clock, left);
       // Process pending events first: the process may have exited or written unexpected output.
@@ -66,13 +80,14 @@ export class CoprocessPool implements ProgramSource, CoprocessProvider {
     await this.#lastStart;
     await new Promise<void>((resolve) => {
       this.#onEmpty = resolve;
-      for (const coprocess of this.#all) coprocess.stop();
+      for (const coprocess of this.#all.keys()) coprocess.stop();
       if (this.#all.size === 0) resolve();
     });
   }
 
   async #launch(): Promise<Coprocess> {
     if (this.#isClosed) throw new Error('the helper pool is closed');
+    const version = this.#code.current;
     const launched = await launch(this.#setup, await this.#pipes.take());
     const { pid } = launched;
     const coprocess = new Coprocess(launched, this.#setup, this.#clock, (loss) => {
@@ -80,7 +95,7 @@ export class CoprocessPool implements ProgramSource, CoprocessProvider {
       this.#groups.gone(pid, loss);
       if (this.#all.size === 0) this.#onEmpty();
     });
-    this.#all.add(coprocess);
+    this.#all.set(coprocess, version);
     this.#groups.started(pid);
     return coprocess;
   }

@@ -1,5 +1,5 @@
 // One request to a persistent helper. Retries once on a new process if the first may have ended before reading the
-// request. The timeout covers both attempts, including process startup.
+// request. The timeout covers both attempts, including process startup, but not the wait for code that is being written.
 
 import type { Clock } from '../../../../../../shared/async/clock.js';
 import { notStarted } from '../launch.js';
@@ -9,6 +9,8 @@ import type { Coprocess } from './coprocess.js';
 
 /** Lends out persistent processes. */
 export interface CoprocessProvider {
+  /** Resolves once take() returns only processes that run the helper's present code. */
+  checkCode(): Promise<void>;
   /**
    * Returns an idle process, or starts one if there is none.
    *
@@ -29,6 +31,7 @@ export class PersistentRequest implements Program {
   #release: ((reusable: boolean) => void) | undefined;
   /** Set once the request has timed out or been cancelled. */
   #stop: 'TIMED_OUT' | 'KILLED' | undefined;
+  readonly #stopped = Promise.withResolvers<void>();
 
   constructor(
     coprocesses: CoprocessProvider,
@@ -40,11 +43,7 @@ export class PersistentRequest implements Program {
     this.#coprocesses = coprocesses;
     this.#line = line;
     this.#events = events;
-    const timer = clock.setTimer(timeoutMs, () => this.#stopFor('TIMED_OUT'));
-    void this.#ask().then((report) => {
-      timer.cancel();
-      events.ended(report, this.#release);
-    });
+    void this.#ask(timeoutMs, clock).then((report) => events.ended(report, this.#release));
   }
 
   kill(): void {
@@ -61,10 +60,14 @@ export class PersistentRequest implements Program {
 
   #stopFor(why: 'TIMED_OUT' | 'KILLED'): void {
     this.#stop ??= why;
+    this.#stopped.resolve();
     this.#coprocess?.kill(why);
   }
 
-  async #ask(): Promise<ProgramReport> {
+  async #ask(timeoutMs: number, clock: Clock): Promise<ProgramReport> {
+    await Promise.race([this.#coprocesses.checkCode(), this.#stopped.promise]);
+    if (this.#stop !== undefined) return stopped(this.#stop);
+    const timer = clock.setTimer(timeoutMs, () => this.#stopFor('TIMED_OUT'));
     try {
       const first = await this.#askOne(await this.#coprocesses.take());
       if (!first.isRetryable) return first.report;
@@ -72,6 +75,8 @@ export class PersistentRequest implements Program {
       return second.report;
     } catch (error) {
       return notStarted(error);
+    } finally {
+      timer.cancel();
     }
   }
 
