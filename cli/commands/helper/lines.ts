@@ -5,6 +5,7 @@ import type {
   HelperReply,
   TestHelperResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { tryParseJson } from '../../../shared/json.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { styledOutcome } from '../../presentation/describe/outcomes.js';
@@ -12,8 +13,11 @@ import { describeReason } from '../../presentation/describe/reasons.js';
 import { type Field, formatFields } from '../../presentation/text/fields.js';
 import { summariseLines } from '../../presentation/text/multiline.js';
 import { colourise, plainText, withText } from '../../presentation/text/style.js';
-import { formatWireDuration } from '../../presentation/text/time.js';
+import { formatTime, formatWireDuration } from '../../presentation/text/time.js';
 import type { View } from '../../presentation/text/view.js';
+
+/** In Unix seconds. */
+const startOfYear10000 = Date.UTC(10_000, 0) / 1_000;
 
 /** Empty fields are omitted. */
 export function helperLines(response: TestHelperResponse, view: View): string[] {
@@ -34,12 +38,31 @@ export function helperLines(response: TestHelperResponse, view: View): string[] 
         ['release', printable(response.currentVersion)],
         ...(response.reply === undefined ? [] : replyFields(response.reply)),
         ['token', response.serverClaimsJson === '' ? '' : printable(response.serverClaimsJson)],
+        ['token expires', [describeExpiry(response.serverClaimsJson, view), relativeExpNote(response)]],
         ['warnings', response.warnings.map((text) => ({ text: printable(text), style: 'busy' }) as const)],
         ['stderr', linesOf(response.stderr)],
       ],
       view,
     ),
   ];
+}
+
+/** Returns an empty string if no token would be issued. */
+function describeExpiry(claimsJson: string, view: View): string {
+  const { exp, issexp } = (tryParseJson(claimsJson) ?? {}) as { exp?: unknown; issexp?: unknown };
+  if (typeof exp !== 'number') return '';
+  if (exp >= startOfYear10000)
+    return 'after the year 9999; server_claims.exp is in seconds, not milliseconds';
+  const time = formatTime(new Date(exp * 1_000), view);
+  return exp === issexp ? `${time}, when jwt_signing_token expires` : time;
+}
+
+function relativeExpNote({ expIsRelative, profile }: TestHelperResponse): string {
+  if (!expIsRelative) return '';
+  const meaning = 'server_claims.exp is below 10^9, so it is read as seconds from now';
+  // Only a helper can have been written for Choria.
+  if (profile !== undefined) return meaning;
+  return `${meaning}. Choria Provisioner would use server_jwt_validity instead; for that lifetime, remove exp`;
 }
 
 function exitCodeSuffix(code: number): string {

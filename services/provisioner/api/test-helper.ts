@@ -71,6 +71,7 @@ export function toTestHelperResponse(run: DryRun): TestHelperResponse {
     stderr: helperRun.stderr,
     reply: reply && toReply(reply),
     serverClaimsJson: run.serverClaimsJson,
+    ...(run.expIsRelative && { expIsRelative: true }),
     currentVersion: run.currentVersion,
     warnings: [...run.warnings],
     ...(reply?.profile?.name && { profile: reply.profile.name }),

@@ -127,6 +127,16 @@ test('caps the expiry at that of the signing token, and warns if signing is unav
   ]);
 });
 
+test.each([
+  [157_680_000, true],
+  [999_999_999, true],
+  [2_000_000_000, false],
+  [undefined, false],
+])('for the exp %s, reports that it is relative: %s', async (exp, expIsRelative) => {
+  const run = await new Harness().run({ configuration: { a: 'b' }, server_claims: { exp } });
+  expect(run).toMatchObject({ outcome: 'PROVISIONED', expIsRelative, warnings: [] });
+});
+
 test('omits public_key from the claims and warns if the input has no key', async () => {
   const run = await new Harness().run(
     { configuration: { a: 'b' } },

@@ -7,6 +7,7 @@ import { newX25519Pair } from '../../../../shared/trust/key-transfer.js';
 import { unsignedServerClaims } from '../../../../shared/trust/server-token.js';
 import type { HelperDryRun, HelperDryRunner } from '../../content/helper/dry-run.js';
 import { encodeInput } from '../../content/helper/input.js';
+import { isAbsoluteExp } from '../../content/tokens/server-claims.js';
 import type { SigningSource } from '../../content/tokens/signing.js';
 import type { DecisionContext } from '../../cycle/run/decision.js';
 import type { RunFeatures } from '../../cycle/run/run-context.js';
@@ -53,6 +54,8 @@ export interface DryRun extends Pick<PredictedOutcome, 'outcome' | 'reason' | 'm
   readonly reply: HelperReply | undefined;
   /** Empty if no server token would be issued. */
   readonly serverClaimsJson: string;
+  /** True if a token would be issued, and the reply gives its expiry in seconds from now. */
+  readonly expIsRelative?: boolean;
   readonly currentVersion: string;
   /** Human-readable. */
   readonly warnings: readonly string[];
@@ -133,7 +136,9 @@ async function dryRunOn(
     const now = options.clock.now() / 1000;
     serverClaimsJson = JSON.stringify(unsignedServerClaims(serverClaims, now, issuer.expiresAt));
   }
-  return { ...common, outcome, reason, message, reply, serverClaimsJson, warnings };
+  const exp = reply.serverClaims?.exp;
+  const expIsRelative = serverClaims !== undefined && exp !== undefined && !isAbsoluteExp(exp);
+  return { ...common, outcome, reason, message, reply, serverClaimsJson, expIsRelative, warnings };
 }
 
 async function inputOf({ inputs, storedInput }: DryRunOptions, identity: Identity): Promise<ResolvedInput> {

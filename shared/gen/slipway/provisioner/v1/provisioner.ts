@@ -803,7 +803,11 @@ export interface TestHelperResponse {
   /** Problems in the reply that would not fail the run, such as unknown keys. */
   warnings: string[];
   /** The profile that produced the reply. Not set if the helper did, or if there is no reply. */
-  profile?: string | undefined;
+  profile?:
+    | string
+    | undefined;
+  /** True if a token would be issued, and the reply's `server_claims.exp` is below 10^9, which means seconds from now. */
+  expIsRelative?: boolean | undefined;
 }
 
 /** The helper's parsed reply. The private key is omitted. */
@@ -4830,6 +4834,7 @@ function createBaseTestHelperResponse(): TestHelperResponse {
     currentVersion: "",
     warnings: [],
     profile: undefined,
+    expIsRelative: undefined,
   };
 }
 
@@ -4870,6 +4875,9 @@ export const TestHelperResponse: MessageFns<TestHelperResponse> = {
     }
     if (message.profile !== undefined) {
       writer.uint32(98).string(message.profile);
+    }
+    if (message.expIsRelative !== undefined) {
+      writer.uint32(104).bool(message.expIsRelative);
     }
     return writer;
   },
@@ -4983,6 +4991,14 @@ export const TestHelperResponse: MessageFns<TestHelperResponse> = {
             message.profile = reader.string();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.expIsRelative = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5016,6 +5032,7 @@ export const TestHelperResponse: MessageFns<TestHelperResponse> = {
     message.currentVersion = object.currentVersion ?? "";
     message.warnings = object.warnings?.map((e) => e) || [];
     message.profile = object.profile ?? undefined;
+    message.expIsRelative = object.expIsRelative ?? undefined;
     return message;
   },
 };

@@ -782,7 +782,11 @@ export interface TestHelperResponse {
   /** Problems in the reply that would not fail the run, such as unknown keys. */
   warnings: string[];
   /** The profile that produced the reply. Not set if the helper did, or if there is no reply. */
-  profile?: string | undefined;
+  profile?:
+    | string
+    | undefined;
+  /** True if a token would be issued, and the reply's `server_claims.exp` is below 10^9, which means seconds from now. */
+  expIsRelative?: boolean | undefined;
 }
 
 /** The helper's parsed reply. The private key is omitted. */
