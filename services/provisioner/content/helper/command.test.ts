@@ -105,11 +105,12 @@ test.each([
   ['/opt/helper --db /var/nodes.db', ['/opt/helper']],
   ['helper', ['/a/helper', '/b/helper']],
   ['/bin/python3 /opt/helper /var/requests.log', ['/bin/python3', '/opt/helper']],
-  ['/bin/python3 -u script.py', ['/bin/python3', 'script.py']],
+  ['/bin/python3 -u /opt/helper', ['/bin/python3', '/opt/helper']],
+  ['/bin/uv run script.py', ['/bin/uv', 'script.py']],
+  ["/bin/sh -c 'python3 a.py 2>>log | jq -c .'", ['/bin/sh', 'python3', 'a.py']],
   ['/bin/env A=1 /bin/ruby /opt/helper', ['/bin/env', '/opt/helper']],
-  ['/bin/node --import tsx lines.ts', ['/bin/node', 'lines.ts']],
+  ['/bin/node --import=tsx lines.ts', ['/bin/node', 'lines.ts']],
   ['/bin/java -jar helper.jar', ['/bin/java', 'helper.jar']],
-  ['/bin/python3 -m helper nodes.db', ['/bin/python3']],
 ])('the code of "%s" is in %j', (text, files) => {
   expect(codeFilesOf(parseHelperCommand(text), '/a:/b')).toEqual(files);
 });

@@ -39,17 +39,20 @@ const scriptName = /\.(?:(?:ba)?sh|pyz?|rb|pl|php|lua|jar|[cm]?[jt]s)$/;
 
 /**
  * Returns the paths that can hold the helper's code: the program, in each folder of PATH if it has no slash, and its
- * scripts. An argument is a script if it directly follows an interpreter, or has a script's extension. Other arguments
- * are left out, because they can name a log or a database that the helper writes with every request.
+ * scripts. A word is a script if it follows an interpreter and its flags, or has a script's extension. Other words are
+ * left out, because they can name a log or a database that the helper writes with every request. The command of
+ * `sh -c` counts as further words.
  *
  * @param path the value of PATH
  */
 export function codeFilesOf(command: HelperCommand, path: string | undefined): string[] {
-  const [program, ...args] = command;
-  const scripts = args.filter((arg, index) => {
-    const previous = basename(command[index] ?? '');
-    return !arg.startsWith('-') && (interpreters.test(previous) || scriptName.test(arg));
-  });
+  const [program] = command;
+  const words = command
+    .flatMap((word, index) => (command[index - 1] === '-c' ? word.split(/[\s'";|&]+/) : word))
+    .filter((word) => word !== '' && !word.startsWith('-'));
+  const scripts = words
+    .slice(1)
+    .filter((word, previous) => interpreters.test(basename(words[previous] ?? '')) || scriptName.test(word));
   return [...(program.includes('/') ? [program] : searchPath(program, path)), ...scripts];
 }
 
