@@ -24,7 +24,7 @@ export interface TokenOptions {
   readonly joinRule?: string;
   /** How many nodes it may enrol, up to 1,000,000. Default: 1. */
   readonly uses?: number | undefined;
-  /** `Infinity` gives a token that never expires. Default: one day. */
+  /** How long the token is valid. `Infinity` gives one that never expires. Default: one day. */
   readonly validityMs?: number | undefined;
   /** Globs for the identities that may use it. Default: all. */
   readonly identities?: readonly string[] | undefined;
@@ -38,24 +38,27 @@ export interface TokenOptions {
 export interface ConnectOptions {
   /** A context saved by `slipway context add` or `slipway init`. Default: `SLIPWAY_CONTEXT`, or the current one. */
   readonly context?: string | undefined;
-  /** HOST:PORT, or several members of one cluster to fail over between. `SLIPWAY_PROVISIONER`. Default: `127.0.0.1:7420`. */
+  /** HOST:PORT, or a list of one cluster's members. Default: `SLIPWAY_PROVISIONER`, the context's, or `127.0.0.1:7420`. */
   readonly provisioner?: string | readonly string[] | undefined;
-  /** The path of the client's PEM certificate. `SLIPWAY_TLS_CERT`. */
+  /** The path of the client's PEM certificate. Variable: `SLIPWAY_TLS_CERT`. */
   readonly tlsCert?: string | undefined;
-  /** The path of its private key. `SLIPWAY_TLS_KEY`. */
+  /** The path of its private key. Variable: `SLIPWAY_TLS_KEY`. */
   readonly tlsKey?: string | undefined;
-  /** The path of the site's CA certificate. `SLIPWAY_TLS_CA`. */
+  /** The path of the site's CA certificate. Variable: `SLIPWAY_TLS_CA`. */
   readonly tlsCa?: string | undefined;
-  /** Connects without TLS. `SLIPWAY_TLS_MODE=insecure`. */
+  /** Connects without TLS. Variable: `SLIPWAY_TLS_MODE=insecure`. */
   readonly insecure?: boolean | undefined;
   /**
-   * The deadline of each call. Default: 10 s, 90 s for calls that wait for a node, a run, the helper or a webhook, and
-   * 5 min for those that review or apply a change.
+   * The deadline of a call at each address. Default: 10 s, 90 s for calls that wait for a node, a run, the helper or a
+   * webhook, and 5 min for those that review or apply a change.
    */
   readonly timeoutMs?: number | undefined;
-  /** Default: `process.env`. Pass `{}` to ignore variables and contexts. */
+  /** Replaces `process.env`. Pass `{}` to ignore variables and contexts. */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
-  /** Receives problems that the client recovers from, such as an outage. Default: `process.emitWarning`. */
+  /**
+   * Receives notices of outages, of certificate problems, and of lists or plans whose records may be out of date.
+   * Default: `process.emitWarning`.
+   */
   readonly onWarning?: ((message: string) => void) | undefined;
 }
 
@@ -90,15 +93,17 @@ export interface GapEvent extends events.Gap {
 }
 
 export interface EventsOptions {
+  /** Selects the events. It never hides a gap. */
   readonly filter?: EventFilter | undefined;
-  /** Where to start, or a store that provides the start and receives each new position. Default: `'now'`. */
+  /** Where to start: `'now'` (the default), `'earliest'`, an item's `position`, or a position store. */
   readonly position?: PositionStore | Position | 'earliest' | 'now' | undefined;
-  /** Where to start if the store is empty. Default: `'earliest'`. */
+  /** Where to start if the store is empty: `'earliest'` (the default) or `'now'`. */
   readonly start?: 'earliest' | 'now' | undefined;
   /** Ends the iteration without an error, after the current event. */
   readonly signal?: AbortSignal | undefined;
   /** Called once per outage, while the client keeps retrying. Default: a warning. */
   readonly onDisconnect?: ((error: SlipwayError) => void) | undefined;
+  /** Called when an outage ends. */
   readonly onReconnect?: (() => void) | undefined;
 }
 
@@ -123,8 +128,9 @@ export type ProfileFiles = Readonly<Record<string, string | Uint8Array>>;
 
 /** The fields and defaults are those of the message ChangeOptions. `wait` is in milliseconds. */
 export interface ApplyOptions extends Filter<Omit<changes.ChangeOptions, 'filter' | 'undo'>> {
+  /** Selects the nodes to update. Default: all. */
   readonly filter?: NodeFilter | undefined;
-  /** Default: `profiles.yaml`. */
+  /** The path of the profiles file among the files. Default: `profiles.yaml`. */
   readonly profilesFile?: string | undefined;
   /** The git commit of the files in hex, followed by `-dirty` if they differ from it. */
   readonly commit?: string | undefined;
@@ -134,12 +140,15 @@ export interface ApplyOptions extends Filter<Omit<changes.ChangeOptions, 'filter
   readonly title?: string | undefined;
   /** The person who wrote the change. It is not verified. */
   readonly author?: string | undefined;
-  /** Limits the update to the nodes that a review has shown, and to the machines that have arrived since. */
+  /**
+   * Limits the update to the nodes that a review has shown, and to the machines that have arrived since. Pass
+   * `{ identities, plannedAt }`. `identities` has `booting` and the `selected` nodes that are not `outOfScope`, from all
+   * pages of the review. `plannedAt` is that of the first page.
+   */
   readonly reviewed?:
     | {
-        /** Up to 100,000 names: from each page, `booting` and the `selected` nodes that are not `outOfScope`. */
+        /** Up to 100,000 names. */
         readonly identities: readonly string[];
-        /** That of the first page. */
         readonly plannedAt: Date;
       }
     | undefined;
@@ -179,16 +188,20 @@ export interface Client {
     readonly newestFirst?: boolean | undefined;
   }): AsyncGenerator<SlipwayEvent | GapEvent, void, undefined>;
 
+  /** Returns the state of the provisioner, and the site's problems. */
   status(): Promise<provisioner.GetStatusResponse>;
-  /** Lists the persistent node records, by default in the order of their identities. */
+  /**
+   * Lists the node records, with their `health` and `findings`, by default in the order of their identities. The
+   * options are `order`, a NodeOrder such as `'EXPIRY'`, and `descending`.
+   */
   nodes(filter?: NodeFilter, options?: NodeListOptions): AsyncGenerator<fleet.NodeRecord, void, undefined>;
-  /** Lists all node records, with the position from which the events keep a copy of them current. */
+  /** Returns all `nodes` as an async iterator, and the `position` from which the events keep a copy of them current. */
   snapshot(): Promise<Snapshot>;
   /** Counts the node records by state and by reason. */
   totals(filter?: NodeFilter): Promise<fleet.GetFleetTotalsResponse>;
-  /** Counts the nodes by health, profile, finding and expiry. */
+  /** Counts the nodes by health, profile, finding and expiry. `unassessed` is set while the provisioner has nodes to check. */
   health(filter?: NodeFilter): Promise<fleet.GetFleetHealthResponse>;
-  /** Lists the hosts that the provisioner is tracking, ordered by identity. */
+  /** Lists the hosts that the provisioner is tracking, ordered by identity. The filter has `states` and `identityPrefix`. */
   hosts(filter?: HostFilter): AsyncGenerator<provisioner.Host, void, undefined>;
   /** Returns a host with its recent runs and the conditions that it is waiting for. */
   host(identity: string): Promise<provisioner.GetHostResponse>;
@@ -206,9 +219,12 @@ export interface Client {
   approveAuthorities(
     request: Partial<authorities.ApproveAuthoritiesRequest>,
   ): Promise<authorities.ApproveAuthoritiesResponse>;
-  /** Lists the stored facts, labels, token extensions, TPM and verified claims of each node, ordered by identity. */
+  /**
+   * Lists the stored facts, labels, token extensions, TPM and verified claims of each node, ordered by identity. A node
+   * without a stored input has a `missingReason`.
+   */
   profileInputs(filter?: NodeFilter): AsyncGenerator<inspection.NodeProfileInput, void, undefined>;
-  /** Lists the bound and the retired names, ordered by identity. */
+  /** Lists the bound and the retired names, ordered by identity. The filter has `match` and `token`. */
   identities(filter?: IdentityFilter): AsyncGenerator<identity.Binding, void, undefined>;
   /** Returns up to 1,000 machines that an approval would admit. */
   pending(): Promise<identity.ListPendingMachinesResponse>;
@@ -232,8 +248,9 @@ export interface Client {
    */
   waitForChange(id: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<changes.Change>;
 
-  /** Stops admitting hosts and starting runs. This method and the following ones need the operator role. */
+  /** Stops admitting hosts and starting runs. */
   pause(message?: string): Promise<provisioner.PauseResponse>;
+  /** Ends a pause. */
   resume(message?: string): Promise<provisioner.ResumeResponse>;
   /** Queues a host now. `force` overrides a fence that is far in the future. */
   provision(
@@ -253,27 +270,31 @@ export interface Client {
   update(identity: string, options?: { readonly force?: boolean }): Promise<fleet.UpdateNodeResponse>;
   /** Ends an update that still waits for its node. */
   cancelUpdate(identity: string, runId: string): Promise<fleet.CancelUpdateResponse>;
-  /** Fetches the output of failed hooks that a managed node has withheld. It needs the admin role. */
+  /** Fetches the output of failed hooks that a managed node has withheld. Requires the admin role. */
   hookOutput(identity: string): Promise<fleet.GetHookOutputResponse>;
-  /** Starts to apply an operation to nodes, a few at a time, and returns at once. */
+  /**
+   * Starts to apply an operation to nodes, a few at a time, and returns at once. For an update, pass each node's
+   * `fingerprint` from the plan in the option `fingerprints`.
+   */
   startRollout(
     operation: Exclude<rollouts.RolloutOperation, 'UNSPECIFIED' | 'UNRECOGNIZED'>,
     identities: readonly string[],
     options?: RolloutOptions,
   ): Promise<rollouts.StartRolloutResponse>;
+  /** Stops a rollout, so that no further node begins. */
   stopRollout(id: string): Promise<rollouts.StopRolloutResponse>;
   /** Continues a stopped rollout with its untouched nodes. */
   resumeRollout(id: string): Promise<rollouts.ResumeRolloutResponse>;
   /** Stops a change's rollout, or keeps it from starting. The revision stays current. */
   stopChange(id: string): Promise<changes.Change>;
-  /** Predicts `apply` with the same arguments, and stores nothing. Requires the admin role. */
+  /** Predicts `apply` with the same arguments, and stores nothing. `full` adds the unchanged nodes. Requires the admin role. */
   reviewApply(
     files: ProfileFiles,
     options?: ApplyOptions & ReviewOptions,
   ): AsyncGenerator<ChangeReview, void, undefined>;
   /**
-   * Publishes the files, and returns once they are current. The provisioner then updates the nodes. A lost reply is
-   * retried, and never applies the change twice. Requires the admin role.
+   * Publishes the files, which map each path to its content, and returns once they are current. The provisioner then
+   * updates the nodes. A lost reply is retried, and never applies the change twice. Requires the admin role.
    */
   apply(files: ProfileFiles, options?: ApplyOptions): Promise<changes.Change>;
   /** Predicts `undo` with the same arguments, and stores nothing. Requires the admin role. */
@@ -331,7 +352,7 @@ export interface Client {
   tokens(fingerprintPrefix?: string): AsyncGenerator<tokens.TokenSummary, void, undefined>;
   /** Permanently revokes tokens. The revocation is complete if `unconfirmed` is empty. Requires the admin role. */
   revokeTokens(fingerprints: readonly string[]): Promise<tokens.RevokeTokensResponse>;
-  /** Predicts what an update would change on each confirmed node, ordered by identity. */
+  /** Predicts what an update would change on each confirmed node, by identity. `selected` marks the nodes to update. */
   plan(
     filter?: NodeFilter,
     options?: { readonly allowRemoval?: boolean; readonly force?: boolean },

@@ -1,4 +1,7 @@
 // Loads the client certificate and the CA that verifies services. Renewed files are picked up automatically.
+//
+// If the files do not match or cannot be read, the client warns and keeps the previous ones. If the service rejects a
+// certificate that the files no longer hold, the call waits briefly for usable files, and is repeated with them.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChannelCredentials } from '@grpc/grpc-js';

@@ -1,4 +1,8 @@
 // Watches a provisioner's events, reconnecting with backoff and resuming from the last position.
+//
+// An open stream keeps the certificates with which it started. When it ends, the next one uses the TLS files as they are
+// then, and resumes without losing or repeating an event. If the provisioner cannot be verified, the watch retries until
+// the files are repaired. It reports that cause to `onDisconnect`, or to `onUnverified` if the outage began otherwise.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ServiceError, status } from '@grpc/grpc-js';

@@ -7,20 +7,25 @@ export const usage = `usage: slipway mock-node [flags]
 
 Simulate one node that needs provisioning, or a swarm of them. Defaults are in parentheses.
 
-  --listen HOST:PORT        address that the nodes listen on (0.0.0.0:7430)
+  --listen HOST:PORT        address that the nodes listen on (0.0.0.0:7430); 0.0.0.0 also accepts IPv6,
+                            except in a loopback swarm
   --discovery HOST:PORT     discovery's node listener; without it, nodes do not report
-  --identity NAME           the node's identity (the host name); for a swarm, the base name:
-                            node.swarm.local gives node-00001.swarm.local
-  --nodes N                 number of nodes to simulate (1)
-  --nodes-file PATH         JSON list of nodes, each with an identity, and optionally labels and an
-                            architecture; replaces --identity and --nodes
+  --identity NAME           the node's identity (the host name); for a swarm, the base name
+                            (node.swarm.local, which gives node-00001.swarm.local)
+  --nodes N                 number of nodes to simulate, up to 200,000 (1)
+  --nodes-file PATH         JSON list of nodes, instead of --identity, --nodes and --personas; labels and
+                            architecture (amd64) are optional:
+                            [{"identity": "a.example.net", "labels": {"zone": "eu"}, "architecture": "arm64"}]
   --addresses loopback      give each node its own loopback address, from 127.1.0.1 (default)
               ports         give each node its own port, from the --listen port
-  --advertise-host HOST     host that nodes report; discovery must trust advertised hosts
-  --call-home               open no port; each node holds a stream to discovery, which needs --discovery
+  --advertise-host HOST     host that nodes report; discovery must trust advertised hosts; not for a
+                            loopback swarm
+  --call-home               open no port; each node holds a stream to discovery, which needs --discovery;
+                            a fault that resets the connection or crashes the node cuts the stream
   --call-home-keep-open     like --call-home, and keep the stream after the node is configured
   --streams-per-connection N
-                            how many nodes that call home share a connection; a real node has its own (50)
+                            how many nodes that call home share a connection, up to 100 (50); a real node
+                            has its own
   --dir PATH                store state in PATH/IDENTITY; without it, state is kept in memory
   --jwt-file PATH           provisioning token, reloaded at each boot; its cht claim is the secret
   --secret-file PATH        provisioning secret for nodes without a token; with neither, any proof is accepted
@@ -28,7 +33,8 @@ Simulate one node that needs provisioning, or a swarm of them. Defaults are in p
                             nodes do not report
   --tls-mode required       use a new certificate for each boot, and sign reports (default)
              insecure       disable encryption
-  --node-key                give each node a lasting node key, and require the provisioner's certificate
+  --node-key                give each node a lasting node key, and require the provisioner's certificate;
+                            needs TLS, and --ca or --discovery
   --managed                 accept services, discovery's addresses and agent releases, without running,
                             downloading or contacting anything; report facts like those of a real agent
   --facts-file PATH         JSON object to merge over the facts of managed nodes
@@ -43,7 +49,8 @@ Simulate one node that needs provisioning, or a swarm of them. Defaults are in p
   --upgrade-time DURATION   time that an upgrade takes (100ms)
   --fault LIST              comma-separated faults to inject; repeatable. Each fault is
                             [IDENTITY/]RPC:KIND[:VALUE][:PROBABILITY][:xTIMES]; activate:fail fails activations
-  --fault-file PATH         file with one or more faults per line; reloaded on change and on SIGHUP
+  --fault-file PATH         file of up to 1 MiB with one or more faults per line, and # comments; reloaded
+                            on change and on SIGHUP
   --personas NAME=WEIGHT,…  assign behaviours by weight and add them to the node names: healthy, slow, dead,
                             flapping, looping, cloned, lying, ageing (all healthy)
   --loglevel LEVEL          debug, info, warn or error (info)

@@ -58,11 +58,11 @@ export const plainKinds = [
   'crash-before',
   /** Executes the call, then crashes and reboots the node without replying. */
   'crash-after',
-  /** Executes the call and replies, then crashes and reboots the node. */
+  /** Executes the call and replies, then reboots the node without reporting a shutdown. */
   'reboot',
-  /** UpdateRelease only: the upgrade appears to succeed, but the version does not change. */
+  /** `update` only: the upgrade appears to succeed, but the node restarts on the old version. */
   'no-effect',
-  /** Configure only: the reply contains a digest that differs from the committed one. */
+  /** `configure` only: the reply contains a digest that differs from the committed one. */
   'wrong-digest',
 ] as const;
 
@@ -70,10 +70,11 @@ export type PlainKind = (typeof plainKinds)[number];
 
 /** The effect of a fault on a call. */
 export type Effect =
+  /** `delay:DURATION` starts the call late. The call is executed unless the caller has given up. */
   | { readonly kind: 'delay'; readonly delayMs: number }
-  /** Fails the call with this status code, without executing it. */
+  /** `error:CODE` fails the call with that gRPC status, without executing it. */
   | { readonly kind: 'error'; readonly code: Exclude<StatusName, 'OK'> }
-  /** Fails an activation, which the node rolls back. Without `run`, it applies to every kind of run. */
+  /** `activate` only: the node rolls the activation back. The value `provision`, `update` or `renewal` selects one kind of run. */
   | { readonly kind: 'fail'; readonly run?: RunKind }
   | { readonly kind: PlainKind };
 

@@ -1,24 +1,23 @@
-// Defines the misbehaviours of the lying persona. docs/reference/mock-node.md lists how each one is
-// detected.
+// Defines the misbehaviours of the lying persona, and how the provisioner detects each.
 
 import type { Effect, Fault, RpcWord } from '../faults/fault.js';
 
 export type MisbehaviourKind =
-  /** Signs a different challenge. */
+  /** Signs a different challenge. With `features.ed25519`, the run fails with KEY_PROOF_INVALID. */
   | 'wrong-signature'
-  /** Returns an ed25519 public key that is one byte too short. */
+  /** Returns an ed25519 public key that is one byte too short. With `features.ed25519`, the run fails with REPLY_INVALID. */
   | 'short-key'
-  /** Returns undecodable bytes for the inventory. */
+  /** Returns undecodable bytes for the inventory. The run fails with REPLY_INVALID. */
   | 'garbage'
-  /** Commits and reports a digest that differs from the request's. */
+  /** Commits and reports a digest that differs from the request's. The run fails with REPLY_INVALID. */
   | 'wrong-digest'
-  /** Returns a different identity from Identify. */
+  /** Returns a different identity from Identify. The run fails with IDENTITY_MISMATCH, or with REPLY_INVALID under --node-key. */
   | 'wrong-identity'
-  /** Returns a provisioning token that is signed with an unknown key. */
+  /** Returns a provisioning token that is signed with an unknown key. With `features.jwt`, the run fails with TOKEN_INVALID. */
   | 'foreign-token'
-  /** Returns a certificate signing request for a different name. */
+  /** Returns a certificate signing request for a different name. With `features.pki`, the run fails with CSR_INVALID. */
   | 'foreign-request'
-  /** Accepts Restart but does not restart. */
+  /** Accepts Restart but does not restart. The run ends as `PROVISIONED`, and its confirmation is missed. */
   | 'no-restart';
 
 export interface Misbehaviour {

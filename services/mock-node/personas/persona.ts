@@ -6,13 +6,28 @@ import { type Misbehaviour, misbehaviours } from './misbehaviour.js';
 
 /** The order is used in messages and to break ties. */
 export const personaNames = [
+  /** Behaves normally, and is confirmed. */
   'healthy',
+  /** Delays each call by 0.2 to 3 s, and Identify by up to 1.5 s. It is confirmed, on a busy machine possibly after `UNREACHABLE`. */
   'slow',
+  /** Reports, but resets or ignores every connection. Its runs fail with `UNREACHABLE`. */
   'dead',
+  /** Crashes every 5 s on average until it is configured. It is confirmed, possibly after failed or superseded runs. */
   'flapping',
+  /**
+   * Stays in provisioning mode. It rejects Restart, which gives PROVISIONING_ENABLED, or returns after it, which gives a
+   * missed confirmation. A loop backoff follows.
+   */
   'looping',
+  /**
+   * Two machines share one identity. The first is confirmed, and a conflict is logged. The second runs when the first stops
+   * reporting or responding, or after discovery restarts. With --node-key, it is refused with KEY_MISMATCH once the first
+   * has enrolled.
+   */
   'cloned',
+  /** Misbehaves in the way of its variant, and is never confirmed. */
   'lying',
+  /** Starts at version 0.0.1-old, and always supports upgrades. It is upgraded if the site requests that, and then confirmed. */
   'ageing',
 ] as const;
 

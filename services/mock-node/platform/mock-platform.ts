@@ -1,4 +1,5 @@
-// Implements the agent's platform for a simulated machine whose whole disk is one folder.
+// Implements the agent's platform for a simulated machine whose whole disk is one folder. It creates a configuration's
+// directories there without their owners and modes, keeps no originals, and leaves directories that are dropped.
 
 import { createHash, hash } from 'node:crypto';
 import { join, posix } from 'node:path';

@@ -78,11 +78,11 @@ export const EventType = {
   STEP_COMPLETED: 5,
   /** STEP_FAILED - An attempt at a step failed. */
   STEP_FAILED: 6,
-  /** RUN_FINISHED - A run finished. */
+  /** RUN_FINISHED - A run finished. The event has its outcome and reason, and the host's next state. */
   RUN_FINISHED: 7,
   /** NODE_CONFIRMED - A node reported that it started with the configuration of a run. */
   NODE_CONFIRMED: 8,
-  /** CONFIRMATION_MISSED - A node was not confirmed within the timeout. */
+  /** CONFIRMATION_MISSED - A node was not confirmed within `confirm_timeout`. */
   CONFIRMATION_MISSED: 9,
   /** PROVISION_LOOP - A provisioned node repeatedly returns in provisioning mode. */
   PROVISION_LOOP: 10,
@@ -92,62 +92,81 @@ export const EventType = {
   PAUSED: 12,
   /** RESUMED - An operator resumed the provisioner. */
   RESUMED: 13,
-  /** LEADER_WON - This provisioner became the leader. Reserved for leader election. */
+  /** LEADER_WON - Reserved for leader election, and never emitted. */
   LEADER_WON: 14,
-  /** LEADER_LOST - This provisioner lost leadership. Reserved for leader election. */
+  /** LEADER_LOST - Reserved for leader election, and never emitted. */
   LEADER_LOST: 15,
   /** BREAKER_OPENED - The helper's circuit breaker opened after consecutive failures. */
   BREAKER_OPENED: 16,
   /** BREAKER_CLOSED - The helper's circuit breaker closed. */
   BREAKER_CLOSED: 17,
-  /** ACTIVATION_FAILED - A node could not activate the configuration of a run, and rolled it back. */
+  /**
+   * ACTIVATION_FAILED - A node could not activate the configuration of a run, and rolled it back. Its `reason` is ROLLBACK_FAILED if the
+   * rollback failed too. It is emitted once per run, and can arrive before the run's RUN_FINISHED or after its
+   * CONFIRMATION_MISSED. Escape its message before display, because it can contain control characters.
+   */
   ACTIVATION_FAILED: 18,
-  /** OPERATOR_COMMAND - An operator provisioned, reprovisioned, restarted, shut down or released a node, or cancelled its update. */
+  /** OPERATOR_COMMAND - An operator (`by`) provisioned, reprovisioned, restarted, shut down or released a node, or cancelled its update. */
   OPERATOR_COMMAND: 19,
-  /** NODE_RECONFIRMED - A node that was no longer listed as confirmed reported its confirmed run again. */
+  /**
+   * NODE_RECONFIRMED - A confirmed node is back after a shutdown or a conflict, or an enrolled node reported the configuration of another
+   * run than the one in its record.
+   */
   NODE_RECONFIRMED: 20,
   /** WEBHOOK_SKIPPED - An operator skipped an event that a webhook could not deliver. */
   WEBHOOK_SKIPPED: 21,
-  /** BINDING_CHANGED - A name was bound to a node key, retired or freed, or its binding changed. */
+  /**
+   * BINDING_CHANGED - A name was bound to a node key, approved, retired or forgotten, or an operator allowed a new key for it. The change
+   * `FORGOTTEN` without `by` means that an ephemeral node was silent.
+   */
   BINDING_CHANGED: 22,
   /** ENROLMENT_OPENED - An operator opened enrolment after a restore or a failover. */
   ENROLMENT_OPENED: 23,
-  /** OPERATOR_REVOKED - The key of an operator or a viewer was revoked. */
+  /** OPERATOR_REVOKED - The key of an admin, an operator or a viewer was revoked, or its revocation was written back after a restore. */
   OPERATOR_REVOKED: 31,
   /** UPDATE_STARTED - An update or a renewal of a configured node was requested. Such a run emits only the four UPDATE types. */
   UPDATE_STARTED: 24,
-  /** UPDATE_FINISHED - The provisioner's part of an update or a renewal has ended. */
+  /** UPDATE_FINISHED - The provisioner sent an update or a renewal (`SENT`), or left the node untouched (`UNCHANGED` or `FAILED`). */
   UPDATE_FINISHED: 25,
-  /** UPDATE_CONFIRMED - The node activated an update or a renewal. */
+  /** UPDATE_CONFIRMED - The node activated an update or a renewal. A cluster can repeat this event for a run after a takeover. */
   UPDATE_CONFIRMED: 26,
   /**
    * UPDATE_FAILED - The node rolled back an update or a renewal, or did not confirm it in time. If a managed node falls back to its
    * previous agent, this event names the run of its configuration, even one that was confirmed or that provisioned it.
    */
   UPDATE_FAILED: 27,
-  /** ROLLOUT_COMMAND - An operator started, stopped or resumed a rollout. */
+  /** ROLLOUT_COMMAND - An operator (`by`) started, stopped or resumed a rollout, or cancelled its missed updates. */
   ROLLOUT_COMMAND: 28,
-  /** PROBLEM_STARTED - A problem of the site started, or its severity rose. */
+  /**
+   * PROBLEM_STARTED - A problem of the site, or another cause that needs attention, started or became worse. Its `kind` and `subject`
+   * identify it.
+   */
   PROBLEM_STARTED: 29,
-  /** PROBLEM_ENDED - A problem of the site ended. */
+  /** PROBLEM_ENDED - The cause that a PROBLEM_STARTED announced has ended. */
   PROBLEM_ENDED: 30,
   /** STORE_EXPORTED - An operator requested a snapshot of the store, for a backup. */
   STORE_EXPORTED: 32,
-  /** PROFILES_PUBLISHED - An admin made a revision of the profiles current. */
+  /**
+   * PROFILES_PUBLISHED - An admin or an automatic undo made a revision of the profiles current. After a crash, the event can be repeated with
+   * the same `change`.
+   */
   PROFILES_PUBLISHED: 33,
   /** TOKEN_ISSUED - The provisioner signed a limited provisioning token for an admin. */
   TOKEN_ISSUED: 34,
   /** TOKEN_REVOKED - An admin revoked a provisioning token. */
   TOKEN_REVOKED: 35,
-  /** HOOK_OUTPUT_REQUEST - An admin requested a node's withheld hook output. */
+  /** HOOK_OUTPUT_REQUEST - An admin requested a node's withheld hook output, whether or not the node then sent it. */
   HOOK_OUTPUT_REQUEST: 36,
-  /** ADDRESS_CHANGED - A node has another address. It shares a rate limit with NODE_CHANGED, so it can stand for several changes. */
+  /**
+   * ADDRESS_CHANGED - A node's address changed from `previous_address` to `address`. The type shares a rate limit with NODE_CHANGED, so
+   * one event can stand for several changes.
+   */
   ADDRESS_CHANGED: 37,
   /** NODE_CHANGED - The event's `node` has changed, and no other event has carried the change. Rate limited. */
   NODE_CHANGED: 38,
   /** CHANGE_UNDONE - An admin or the provisioner went back to an earlier revision to undo a change. It follows PROFILES_PUBLISHED. */
   CHANGE_UNDONE: 39,
-  /** SECRET_SET - An admin stored the value of a secret. */
+  /** SECRET_SET - An admin stored the value of a secret. The event has its name, and the node if the value is that node's own. */
   SECRET_SET: 40,
   /** SECRET_DELETED - An admin deleted a stored secret, or one node's value of it. */
   SECRET_DELETED: 41,
@@ -659,13 +678,13 @@ export interface NodeSummary {
    * are then empty.
    */
   deleted: boolean;
-  /** The name of a NodeState without its prefix, such as CONFIRMED. */
+  /** The name of a NodeState without its prefix, such as `CONFIRMED`. A retired node is SHUT_DOWN. */
   state: string;
   /** Why the last attempt failed, or NODE_RETIRED. Otherwise empty. */
   reason: string;
-  /** The profile that produced the node's configuration. Empty if the helper did. */
+  /** The profile that produced the node's configuration, or the one that its last run sent. Empty if the helper did. */
   profile: string;
-  /** The revision of the profiles at that time. */
+  /** The revision of the profiles from which that configuration came. */
   revision: string;
   /** The agent's last known address. Its port is 0 if the node calls home. */
   address: string;

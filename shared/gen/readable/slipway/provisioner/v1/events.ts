@@ -58,11 +58,11 @@ export const EventType = {
   STEP_COMPLETED: "STEP_COMPLETED",
   /** STEP_FAILED - An attempt at a step failed. */
   STEP_FAILED: "STEP_FAILED",
-  /** RUN_FINISHED - A run finished. */
+  /** RUN_FINISHED - A run finished. The event has its outcome and reason, and the host's next state. */
   RUN_FINISHED: "RUN_FINISHED",
   /** NODE_CONFIRMED - A node reported that it started with the configuration of a run. */
   NODE_CONFIRMED: "NODE_CONFIRMED",
-  /** CONFIRMATION_MISSED - A node was not confirmed within the timeout. */
+  /** CONFIRMATION_MISSED - A node was not confirmed within `confirm_timeout`. */
   CONFIRMATION_MISSED: "CONFIRMATION_MISSED",
   /** PROVISION_LOOP - A provisioned node repeatedly returns in provisioning mode. */
   PROVISION_LOOP: "PROVISION_LOOP",
@@ -72,62 +72,81 @@ export const EventType = {
   PAUSED: "PAUSED",
   /** RESUMED - An operator resumed the provisioner. */
   RESUMED: "RESUMED",
-  /** LEADER_WON - This provisioner became the leader. Reserved for leader election. */
+  /** LEADER_WON - Reserved for leader election, and never emitted. */
   LEADER_WON: "LEADER_WON",
-  /** LEADER_LOST - This provisioner lost leadership. Reserved for leader election. */
+  /** LEADER_LOST - Reserved for leader election, and never emitted. */
   LEADER_LOST: "LEADER_LOST",
   /** BREAKER_OPENED - The helper's circuit breaker opened after consecutive failures. */
   BREAKER_OPENED: "BREAKER_OPENED",
   /** BREAKER_CLOSED - The helper's circuit breaker closed. */
   BREAKER_CLOSED: "BREAKER_CLOSED",
-  /** ACTIVATION_FAILED - A node could not activate the configuration of a run, and rolled it back. */
+  /**
+   * ACTIVATION_FAILED - A node could not activate the configuration of a run, and rolled it back. Its `reason` is ROLLBACK_FAILED if the
+   * rollback failed too. It is emitted once per run, and can arrive before the run's RUN_FINISHED or after its
+   * CONFIRMATION_MISSED. Escape its message before display, because it can contain control characters.
+   */
   ACTIVATION_FAILED: "ACTIVATION_FAILED",
-  /** OPERATOR_COMMAND - An operator provisioned, reprovisioned, restarted, shut down or released a node, or cancelled its update. */
+  /** OPERATOR_COMMAND - An operator (`by`) provisioned, reprovisioned, restarted, shut down or released a node, or cancelled its update. */
   OPERATOR_COMMAND: "OPERATOR_COMMAND",
-  /** NODE_RECONFIRMED - A node that was no longer listed as confirmed reported its confirmed run again. */
+  /**
+   * NODE_RECONFIRMED - A confirmed node is back after a shutdown or a conflict, or an enrolled node reported the configuration of another
+   * run than the one in its record.
+   */
   NODE_RECONFIRMED: "NODE_RECONFIRMED",
   /** WEBHOOK_SKIPPED - An operator skipped an event that a webhook could not deliver. */
   WEBHOOK_SKIPPED: "WEBHOOK_SKIPPED",
-  /** BINDING_CHANGED - A name was bound to a node key, retired or freed, or its binding changed. */
+  /**
+   * BINDING_CHANGED - A name was bound to a node key, approved, retired or forgotten, or an operator allowed a new key for it. The change
+   * `FORGOTTEN` without `by` means that an ephemeral node was silent.
+   */
   BINDING_CHANGED: "BINDING_CHANGED",
   /** ENROLMENT_OPENED - An operator opened enrolment after a restore or a failover. */
   ENROLMENT_OPENED: "ENROLMENT_OPENED",
-  /** OPERATOR_REVOKED - The key of an operator or a viewer was revoked. */
+  /** OPERATOR_REVOKED - The key of an admin, an operator or a viewer was revoked, or its revocation was written back after a restore. */
   OPERATOR_REVOKED: "OPERATOR_REVOKED",
   /** UPDATE_STARTED - An update or a renewal of a configured node was requested. Such a run emits only the four UPDATE types. */
   UPDATE_STARTED: "UPDATE_STARTED",
-  /** UPDATE_FINISHED - The provisioner's part of an update or a renewal has ended. */
+  /** UPDATE_FINISHED - The provisioner sent an update or a renewal (`SENT`), or left the node untouched (`UNCHANGED` or `FAILED`). */
   UPDATE_FINISHED: "UPDATE_FINISHED",
-  /** UPDATE_CONFIRMED - The node activated an update or a renewal. */
+  /** UPDATE_CONFIRMED - The node activated an update or a renewal. A cluster can repeat this event for a run after a takeover. */
   UPDATE_CONFIRMED: "UPDATE_CONFIRMED",
   /**
    * UPDATE_FAILED - The node rolled back an update or a renewal, or did not confirm it in time. If a managed node falls back to its
    * previous agent, this event names the run of its configuration, even one that was confirmed or that provisioned it.
    */
   UPDATE_FAILED: "UPDATE_FAILED",
-  /** ROLLOUT_COMMAND - An operator started, stopped or resumed a rollout. */
+  /** ROLLOUT_COMMAND - An operator (`by`) started, stopped or resumed a rollout, or cancelled its missed updates. */
   ROLLOUT_COMMAND: "ROLLOUT_COMMAND",
-  /** PROBLEM_STARTED - A problem of the site started, or its severity rose. */
+  /**
+   * PROBLEM_STARTED - A problem of the site, or another cause that needs attention, started or became worse. Its `kind` and `subject`
+   * identify it.
+   */
   PROBLEM_STARTED: "PROBLEM_STARTED",
-  /** PROBLEM_ENDED - A problem of the site ended. */
+  /** PROBLEM_ENDED - The cause that a PROBLEM_STARTED announced has ended. */
   PROBLEM_ENDED: "PROBLEM_ENDED",
   /** STORE_EXPORTED - An operator requested a snapshot of the store, for a backup. */
   STORE_EXPORTED: "STORE_EXPORTED",
-  /** PROFILES_PUBLISHED - An admin made a revision of the profiles current. */
+  /**
+   * PROFILES_PUBLISHED - An admin or an automatic undo made a revision of the profiles current. After a crash, the event can be repeated with
+   * the same `change`.
+   */
   PROFILES_PUBLISHED: "PROFILES_PUBLISHED",
   /** TOKEN_ISSUED - The provisioner signed a limited provisioning token for an admin. */
   TOKEN_ISSUED: "TOKEN_ISSUED",
   /** TOKEN_REVOKED - An admin revoked a provisioning token. */
   TOKEN_REVOKED: "TOKEN_REVOKED",
-  /** HOOK_OUTPUT_REQUEST - An admin requested a node's withheld hook output. */
+  /** HOOK_OUTPUT_REQUEST - An admin requested a node's withheld hook output, whether or not the node then sent it. */
   HOOK_OUTPUT_REQUEST: "HOOK_OUTPUT_REQUEST",
-  /** ADDRESS_CHANGED - A node has another address. It shares a rate limit with NODE_CHANGED, so it can stand for several changes. */
+  /**
+   * ADDRESS_CHANGED - A node's address changed from `previous_address` to `address`. The type shares a rate limit with NODE_CHANGED, so
+   * one event can stand for several changes.
+   */
   ADDRESS_CHANGED: "ADDRESS_CHANGED",
   /** NODE_CHANGED - The event's `node` has changed, and no other event has carried the change. Rate limited. */
   NODE_CHANGED: "NODE_CHANGED",
   /** CHANGE_UNDONE - An admin or the provisioner went back to an earlier revision to undo a change. It follows PROFILES_PUBLISHED. */
   CHANGE_UNDONE: "CHANGE_UNDONE",
-  /** SECRET_SET - An admin stored the value of a secret. */
+  /** SECRET_SET - An admin stored the value of a secret. The event has its name, and the node if the value is that node's own. */
   SECRET_SET: "SECRET_SET",
   /** SECRET_DELETED - An admin deleted a stored secret, or one node's value of it. */
   SECRET_DELETED: "SECRET_DELETED",
@@ -673,13 +692,13 @@ export interface NodeSummary {
    * are then empty.
    */
   deleted: boolean;
-  /** The name of a NodeState without its prefix, such as CONFIRMED. */
+  /** The name of a NodeState without its prefix, such as `CONFIRMED`. A retired node is SHUT_DOWN. */
   state: string;
   /** Why the last attempt failed, or NODE_RETIRED. Otherwise empty. */
   reason: string;
-  /** The profile that produced the node's configuration. Empty if the helper did. */
+  /** The profile that produced the node's configuration, or the one that its last run sent. Empty if the helper did. */
   profile: string;
-  /** The revision of the profiles at that time. */
+  /** The revision of the profiles from which that configuration came. */
   revision: string;
   /** The agent's last known address. Its port is 0 if the node calls home. */
   address: string;
