@@ -11,6 +11,8 @@ import { commandRegions } from './commands.js';
 import { findingRegions } from './findings.js';
 import type { Regions } from './markdown.js';
 import { callLimitRegions, roleRegions } from './rpcs.js';
+import { clientRegions } from './client.js';
+import { mockNodeRegions } from './mock-node.js';
 import { settingRegions } from './settings.js';
 
 export interface GeneratedPage {
@@ -30,6 +32,8 @@ export async function generatedPages(): Promise<GeneratedPage[]> {
     markdownPage('docs/reference/findings.md', findingRegions()),
     markdownPage('docs/reference/limits.md', callLimitRegions()),
     markdownPage('docs/security.md', roleRegions()),
+    markdownPage('docs/reference/client.md', clientRegions()),
+    markdownPage('docs/reference/mock-node.md', mockNodeRegions()),
     schemaPage(),
   ];
 }

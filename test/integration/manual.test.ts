@@ -6,7 +6,6 @@ import { describe, expect, test } from 'vitest';
 import * as z from 'zod';
 import { callHomeMetrics } from '../../services/discovery/call-home/metrics.js';
 import { discoveryMetrics, registerExpiryMetric } from '../../services/discovery/metrics.js';
-import { usage } from '../../services/mock-node/flags.js';
 import { duration, flag, listenAddress, listOf, text, wholeNumber } from '../../shared/config/fields.js';
 import { WaitCause } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
@@ -43,12 +42,6 @@ describe('the rows of the settings reference', () => {
     const schema = z.object({ features: z.object({ jwt: flag().default(false) }) });
     expect(() => settingRows(schema)).toThrow('features.jwt has no description');
   });
-});
-
-test('the mock node reference lists exactly the existing flags', () => {
-  const names = (text: string) => new Set(text.match(/--[a-z-]+/g));
-  const documented = new Page('docs/reference/mock-node.md').namesUnder('Flags');
-  expect(names(documented.join('\n'))).toEqual(names(usage));
 });
 
 test('the metrics reference lists every metric with its labels', async () => {
