@@ -9,7 +9,7 @@ import { CommandError } from '../command-error.js';
 import type { Connection } from '../connection/connect.js';
 import { extra, extraTimeoutMs } from '../connection/extra.js';
 import { examples } from '../presentation/describe/attention.js';
-import { movesToHelperWithoutDryRun, sectionOf } from '../presentation/plan/groups.js';
+import { blockedPortWarnings, movesToHelperWithoutDryRun, sectionOf } from '../presentation/plan/groups.js';
 import { type Terminal, warnOnce } from '../terminal.js';
 import type { MatchedNode } from './matched-node.js';
 
@@ -119,6 +119,8 @@ export function warnAboutNodes(
     'no hook could undo a new service if it cut the node off; see slipway plan for',
     planned(selected, ({ effects }) => (effects?.servicesWithoutUndo.length ?? 0) > 0),
   );
+  const selectedPlans = selected.flatMap(({ identity }) => plans.get(identity) ?? []);
+  for (const text of blockedPortWarnings(selectedPlans)) warnOnce(terminal, text);
   warn(
     'the new /etc/hostname can make an older agent delete its keys; first upgrade the agent of',
     planned(selected, ({ effects }) => effects?.mayLoseIdentity === true),

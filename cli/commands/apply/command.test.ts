@@ -128,6 +128,18 @@ describe('the review', () => {
     expect(calls.ApplyChange).toBeUndefined();
   });
 
+  it('warns once about the dialled nodes on which it would run hooks', async () => {
+    const effects = { rulesKnown: true, services: ['firewall'] };
+    const dialled = { ...web, effects: { ...effects, mayBlockPort: true } };
+    const nodes = [dialled, { ...dialled, identity: 'web-2' }, { ...web, effects, identity: 'web-3' }];
+    const { apply } = setUp({ PlanChange: () => page({ plan: { nodes }, outOfScope: ['web-2'] }) });
+    const { code, out, err } = await apply(['--dry-run', '--exclude', 'web-2']);
+    expect(code).toBe(0);
+    expect(`${out}${err}`.match(/^.*dialled.*$/gm)).toEqual([
+      expect.stringMatching(/^warning: 1 dialled node \(web-1\).*call_home/),
+    ]);
+  });
+
   it('joins the pages, and says all that will happen', async () => {
     const effects = { rulesKnown: true, services: ['nginx'] };
     const frozen = { identity: 'db-1', result: DEFERRED, leftOutReason: 'FROZEN', reason: 'DEFERRED' };

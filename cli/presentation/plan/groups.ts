@@ -7,6 +7,7 @@ import {
   PlanResult,
 } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { count } from '../../../shared/text.js';
 import { examples } from '../describe/attention.js';
 import { editedPaths } from '../describe/installation.js';
 import { sentence } from '../text/sentence.js';
@@ -90,6 +91,15 @@ export function planWarning(
   if (failing.length === 0) return '';
   const editNote = isPublishing ? ' An edit of the profiles needs "slipway apply".' : '';
   return `The update would fail on ${list(failing)}, which stops a rollout. Correct that first, or leave the nodes out with --exclude.${editNote}`;
+}
+
+/** Returns one warning for all nodes whose hooks could keep the provisioner from dialling them, or none. It is not a full sentence. */
+export function blockedPortWarnings(nodes: readonly NodePlan[]): string[] {
+  const names = nodes.filter(({ effects }) => effects?.mayBlockPort).map(({ identity }) => identity);
+  if (names.length === 0) return [];
+  return [
+    `${count(names.length, 'dialled node')} (${examples(names, names.length)}) would not roll back if a hook blocked the agent's port; keep that port open in any firewall change, or first set call_home in agent.yaml`,
+  ];
 }
 
 const failingResults: readonly PlanResult[] = [PlanResult.FAILED, PlanResult.DEFERRED];

@@ -248,3 +248,17 @@ test('names no helper for a node that loses its profile and is deferred', () => 
     'Moves from profile web to no profile.',
   );
 });
+
+test('warns once about the dialled nodes of all groups, and not about those that call home', () => {
+  const node = (path: string, mayBlockPort?: true) => ({
+    result: CHANGED,
+    changed: [path],
+    effects: PlanEffects.create({ rulesKnown: true, services: ['firewall'], mayBlockPort }),
+  });
+  const text = render([node('/a', true), node('/a'), node('/b', true)]).replaceAll('\n', ' ');
+  expect(text.match(/Warning: .*?call_home/g)).toEqual([expect.stringContaining('2 dialled nodes (n0, n2)')]);
+  expect(text).toMatch(/To apply the changes, run: .*$/);
+  expect(viewOf([node('/a', true)])).toMatchObject({ warning: expect.stringContaining('1 dialled node') });
+  expect(render([node('/a')])).not.toContain('dialled');
+  expect(viewOf([node('/a')])).toMatchObject({ warning: '' });
+});

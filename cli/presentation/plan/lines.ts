@@ -18,6 +18,7 @@ import { colourise, type Style } from '../text/style.js';
 import type { View } from '../text/view.js';
 import { indented, wrap } from '../text/wrap.js';
 import {
+  blockedPortWarnings,
   editNotes,
   effectNotes,
   groupAdvice,
@@ -64,6 +65,7 @@ export function planLines(plan: PlanNodesResponse, layout: PlanLayout, view: Vie
     ...groupLines(plan.nodes, layout.full, view),
     totalsLine(plan),
     ...notSeenLines(plan.nodes),
+    ...blockedPortWarnings(plan.nodes).flatMap((text) => wrap(`Warning: ${text}.`, view.columns)),
     nextStep(plan, layout),
     ...(mustWait ? [`${pausedAdvice}.`] : []),
   ];

@@ -8,6 +8,7 @@ import type { Plan } from '../../connection/plan.js';
 import { adviceLine, describeFinding } from '../../presentation/describe/findings.js';
 import { editedPaths } from '../../presentation/describe/installation.js';
 import {
+  blockedPortWarnings,
   editNotes,
   effectNotes,
   groupAdvice,
@@ -72,7 +73,9 @@ export function planView(id: string, reviewed: ReviewedPlan, at: Date, view: Vie
 }
 
 function warningOf({ nodes, failedElsewhere, filterWarnings }: ReviewedPlan): string {
-  const sentences = filterWarnings.map((text) => sentence(capitalise(text)));
+  const sentences = [...filterWarnings, ...blockedPortWarnings(nodes)].map((text) =>
+    sentence(capitalise(text)),
+  );
   return [planWarning(nodes, failedElsewhere), ...sentences].join(' ').trim();
 }
 

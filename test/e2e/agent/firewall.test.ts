@@ -1,9 +1,10 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { freePorts } from '../../../cli/demo/launch/ports.js';
 import { Nat, natAddresses, whyNoNat } from '../../support/e2e/nat.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { Service, slipway } from './site.js';
+import { Service, Site, slipway, timeoutMs } from './site.js';
 
 /** Established connections continue, as with most firewalls. */
 const rules = `table inet site {
@@ -145,3 +146,30 @@ test.skipIf(whyNoNat()).each(['discovery', 'both services'])(
     expect(motds()).toEqual(['new', 'new']);
   },
 );
+
+test('a plan and an update warn about a blocked port only for the node that the site dials', {
+  tags: 'extended',
+  timeout: 600_000,
+}, async () => {
+  const site = await Site.start();
+  const operator = async (...args: string[]) => {
+    const { stdout, stderr } = await site.operator(...args);
+    return `${stdout} ${stderr}`.replaceAll(/\s+/g, ' ');
+  };
+  const { port } = await freePorts(['port']);
+  const dialled = { SLIPWAY_CALL_HOME: 'false', SLIPWAY_CALL_HOME_KEEP_OPEN: 'false' };
+  site.namedAgent('calling', { SLIPWAY_MANAGED: 'true' });
+  site.namedAgent('direct', { SLIPWAY_MANAGED: 'true', SLIPWAY_LISTEN: `127.0.0.1:${port}`, ...dialled });
+  await site.confirmed(2);
+
+  const directory = join(site.root, 'firewall');
+  const files = [{ path: `${directory}/rules`, content: rules }];
+  const services = { firewall: { paths: [directory], activate: 'true', deactivate: 'true' } };
+  const profiles = [{ name: 'all', match: { identity: '*' }, files, services }];
+  writeFileSync(join(site.directory, 'profiles.yaml'), JSON.stringify({ profiles }));
+  await expect
+    .poll(() => operator('plan'), { timeout: timeoutMs })
+    .toMatch(/firewall\. calling, direct .* Warning: 1 dialled node \(direct\)/);
+  expect(await operator('update', '--all', '--dry-run')).toContain('warning: 1 dialled node (direct)');
+  expect(await operator('plan', 'calling')).not.toContain('dialled');
+});

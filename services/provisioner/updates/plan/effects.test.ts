@@ -207,3 +207,15 @@ test.each<[string, string, boolean, object, string[]]>([
   expect(effects.resetsTruncated).toBe(true);
   expect(effectsOf(update)).toMatchObject({ resets: [], resetsTruncated: undefined });
 });
+
+test.each([
+  ['a dialled node with a touched service', true, { services: rules.services }, true],
+  ["a dialled node's own hooks", true, { nodeHooks: true }, true],
+  ['a dialled node without hooks', true, {}, undefined],
+  ['a node that calls home', false, { services: rules.services, nodeHooks: true }, undefined],
+])('decides whether hooks may block the port of %s', async (_, isDialled, hooks, expected) => {
+  const update = await planned({}, files('/www/a'));
+  const fileRules = { ...rules, services: [], nodeHooks: false, ...hooks };
+  const input = { ...update.input, inventory: { ...update.input.inventory, fileRules } };
+  expect(effectsOf({ ...update, input, isDialled }).mayBlockPort).toBe(expected);
+});

@@ -43,6 +43,7 @@ export interface Effects
   readonly resets: { path: string; attribute: AttributeName; value: string }[];
   readonly resetsTruncated: true | undefined;
   readonly mayLoseIdentity: true | undefined;
+  readonly mayBlockPort: true | undefined;
 }
 
 export interface PlannedUpdate extends UpdateContext {
@@ -54,6 +55,8 @@ export interface PlannedUpdate extends UpdateContext {
   /** Undefined for a helper's reply, which resets no attribute. */
   readonly profileReply?: Pick<HelperReply, 'files' | 'directories' | 'issueCertificate'> | undefined;
   readonly hasReconnectTimeout?: boolean;
+  /** True if the node does not call home. */
+  readonly isDialled?: boolean;
 }
 
 /** A file, or a directory with a trailing slash. */
@@ -130,6 +133,11 @@ export function effectsOf(update: PlannedUpdate): Effects {
   const formerServices = Object.entries(match.installed?.digests ?? {})
     .filter(([part, digest]) => next.digests[part] !== digest)
     .flatMap(([part]) => /^\(service (.+)\)$/.exec(part)?.[1] ?? []);
+  const possibleServices = [...new Set([...possible, ...(changesOldFile ? formerServices : [])])].filter(
+    (name) => !services.includes(name),
+  );
+  const nodeHooks = rules?.nodeHooks ?? false;
+  const mayRunHooks = nodeHooks || services.length > 0 || possibleServices.length > 0;
   return {
     deleted: withFate('deleted'),
     restored: withFate('restored'),
@@ -142,14 +150,13 @@ export function effectsOf(update: PlannedUpdate): Effects {
     })),
     resetsTruncated: update.profileReply && installation?.earlierAttributes?.truncated ? true : undefined,
     services,
-    possibleServices: [...new Set([...possible, ...(changesOldFile ? formerServices : [])])].filter(
-      (name) => !services.includes(name),
-    ),
+    possibleServices,
     droppedServices: formerServices.filter((name) => !(managedPartName('service', name) in next.digests)),
-    nodeHooks: rules?.nodeHooks ?? false,
+    nodeHooks,
     rulesKnown: rules !== undefined,
     lacksReconnectCheck: update.hasReconnectTimeout && !input.nodeChecksReconnect ? true : undefined,
     mayLoseIdentity: !input.nodeKeepsIdentity && renamesMachine(update, written) ? true : undefined,
+    mayBlockPort: update.isDialled && mayRunHooks ? true : undefined,
     servicesWithoutUndo: newWithoutUndo(update, rules, [...before.keys()]).filter((name) =>
       services.includes(name),
     ),

@@ -4,6 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../../shared/async/clock.js';
 import type { CredentialId, CredentialKind } from '../../../../shared/model/installation.js';
+import { isCallHome } from '../../../../shared/model/route.js';
 import type { HelperDryRunner } from '../../content/helper/dry-run.js';
 import { encodeInput } from '../../content/helper/input.js';
 import type { ProfileHelper } from '../../content/profiles/profile-helper.js';
@@ -266,6 +267,7 @@ export class Evaluator {
       files: reply.files,
       profileReply: profile ? reply : undefined,
       hasReconnectTimeout: Boolean(config.reconnect_timeout),
+      isDialled: !isCallHome(record.address),
       next: { ...next, credentials: { ...next.credentials, helperSigns } },
     };
     const failure = predictFailure(input, reply, {

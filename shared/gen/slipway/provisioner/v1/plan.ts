@@ -191,6 +191,11 @@ export interface PlanEffects {
     | undefined;
   /** The services that a managed node loses. The site does not know whether they have a hook that stops them. */
   droppedServices: string[];
+  /**
+   * True if the provisioner dials the node, and hooks would or may run. The connection check is outbound, so the node does
+   * not roll back if a hook blocks its agent's port.
+   */
+  mayBlockPort?: boolean | undefined;
 }
 
 /** An attribute that would return to the value that it had before Slipway set it. */
@@ -659,6 +664,7 @@ function createBasePlanEffects(): PlanEffects {
     resetsTruncated: undefined,
     mayLoseIdentity: undefined,
     droppedServices: [],
+    mayBlockPort: undefined,
   };
 }
 
@@ -705,6 +711,9 @@ export const PlanEffects: MessageFns<PlanEffects> = {
     }
     for (const v of message.droppedServices ?? []) {
       writer.uint32(114).string(v!);
+    }
+    if (message.mayBlockPort !== undefined) {
+      writer.uint32(120).bool(message.mayBlockPort);
     }
     return writer;
   },
@@ -834,6 +843,14 @@ export const PlanEffects: MessageFns<PlanEffects> = {
             message.droppedServices.push(reader.string());
             continue;
           }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.mayBlockPort = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -865,6 +882,7 @@ export const PlanEffects: MessageFns<PlanEffects> = {
     message.resetsTruncated = object.resetsTruncated ?? undefined;
     message.mayLoseIdentity = object.mayLoseIdentity ?? undefined;
     message.droppedServices = object.droppedServices?.map((e) => e) || [];
+    message.mayBlockPort = object.mayBlockPort ?? undefined;
     return message;
   },
 };

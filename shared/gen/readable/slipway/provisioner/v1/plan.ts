@@ -174,6 +174,11 @@ export interface PlanEffects {
     | undefined;
   /** The services that a managed node loses. The site does not know whether they have a hook that stops them. */
   droppedServices: string[];
+  /**
+   * True if the provisioner dials the node, and hooks would or may run. The connection check is outbound, so the node does
+   * not roll back if a hook blocks its agent's port.
+   */
+  mayBlockPort?: boolean | undefined;
 }
 
 /** An attribute that would return to the value that it had before Slipway set it. */
