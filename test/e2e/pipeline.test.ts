@@ -1,7 +1,7 @@
 // Runs the manual's pipeline as it is written, without a terminal, against a production site with real agents.
 
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { builtFile } from '../../cli/demo/launch/programs.js';
 import { projectRoot } from '../../cli/files/project-root.js';
@@ -40,19 +40,36 @@ profiles:
   motd: 'one\n',
 });
 
-/** Runs a job as a new runner does: in a clone, with an empty home directory. */
+/** The runner's files in `~/.config`. Without git's, the clone of a job cannot reach its remote. */
+const runnerFiles = {
+  'git/config': '[url "file://"]\ninsteadOf = origin:\n',
+  'slipway/current-context': 'own\n',
+  'slipway/contexts/own.json': '{ "insecure": true }\n',
+};
+
+/** Runs a job in a clone, and checks that it leaves no key, and keeps the runner's settings. */
 async function runJob(script: string, clone: Repository, variables: Record<string, string> = {}) {
   const home = temporaryDirectory();
   const bin = join(home, 'bin');
   mkdirSync(bin);
   const command = joinWords([process.execPath, builtFile('cli/main.js')]);
   writeFileSync(join(bin, 'slipway'), `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 });
-  const directories = { HOME: home, XDG_CONFIG_HOME: home, TMPDIR: home };
+  const config = join(home, '.config');
+  for (const [name, text] of Object.entries(runnerFiles)) {
+    mkdirSync(dirname(join(config, name)), { recursive: true });
+    writeFileSync(join(config, name), text);
+  }
+  const url = clone.git('config', 'remote.origin.url');
+  clone.git('config', 'remote.origin.url', url.replace(/^file:\/\//, 'origin:'));
+  const directories = { HOME: home, XDG_CONFIG_HOME: '', TMPDIR: home, GIT_CONFIG_GLOBAL: undefined };
   const env = { ...gitEnv, ...directories, PATH: `${bin}:${gitEnv.PATH}`, ...variables };
   const job = startProcess('sh', ['-ec', script], { cwd: clone.directory, env });
   const code = await job.exitCode;
   const left = readdirSync(home, { recursive: true, encoding: 'utf8' });
   expect(left.filter((name) => name.endsWith('/key.pem'))).toEqual([]);
+  for (const [name, text] of Object.entries(runnerFiles))
+    expect(readFileSync(join(config, name), 'utf8')).toBe(text);
+  expect(readdirSync(join(config, 'slipway/contexts'))).toEqual(['own.json']);
   return { code, output: job.output() };
 }
 
@@ -75,16 +92,38 @@ test('a pull request is checked, rehearsed and compared in a shallow clone', {
   );
 });
 
+test.each([
+  ['a conflict', '<<<<<<< HEAD\none\n=======\ntwo\n>>>>>>> topic\n', 1],
+  ['a conflict with CRLF', '<<<<<<< HEAD\r\none\r\n=======\r\ntwo\r\n>>>>>>> topic\r\n', 1],
+  ['only the first marker', '<<<<<<< HEAD\none\n', 1],
+  ["only diff3's marker", 'one\n||||||| 3f2a9c1\nbase\n', 1],
+  ['only the last marker', 'two\n>>>>>>> topic\n', 1],
+  ['headings', 'Secrets\n=======\n\nDetails\r\n=======\r\n\nServers\n>>>>>>> \n', 0],
+  ['a banner', '>>>>>>>>>> Production <<<<<<<<<<\n', 0],
+  ['odd whitespace', 'space \r\n \ttab\n\n', 0],
+])("the job's git commands, given %s", async (_, motd, code) => {
+  const origin = Repository.create(filesFor('/etc/app'));
+  origin.git('checkout', '-b', 'change');
+  origin.commit({ motd });
+  const script = pullRequestJob.replaceAll(/^slipway .*$/gm, '');
+  expect(await runJob(script, origin.clone('--branch', 'change'))).toMatchObject({ code });
+});
+
 test('a pull request passes in a full clone, and fails for conflict markers or a lost profile', {
   timeout: 200_000,
   tags: 'extended',
 }, async () => {
   expect(await pullRequest({ motd: 'two\n' }, [])).toEqual(ended(0, '2 nodes changed, 1 unchanged'));
-  expect(await pullRequest({ motd: 'space \r\n \ttab\n\n' }, [])).toEqual(ended(0, '2 nodes changed'));
   const conflict = { motd: '<<<<<<< a\none\n=======\ntwo\n>>>>>>> b\n' };
-  expect(await pullRequest(conflict, [])).toEqual(ended(2, 'leftover conflict marker'));
+  expect(await pullRequest(conflict, [])).toEqual(ended(1, 'motd:1:<<<<<<< a'));
   const misspelt = { 'nodes.csv': rows.replace(',web', ',wbe') };
   expect(await pullRequest(misspelt, [])).toEqual(ended(1, 'web-1.example.net: no profile matches'));
+});
+
+test("git keeps the runner's settings until the merge job ends", async () => {
+  const script = mergeJob.replaceAll(/^slipway .*$/gm, 'git ls-remote origin');
+  const clone = Repository.create(filesFor('/etc/app')).clone();
+  expect(await runJob(script, clone)).toEqual(ended(0, 'refs/heads/main'));
 });
 
 test('merges reach the nodes in the order of their commits', { timeout: 400_000 }, async () => {
