@@ -1,4 +1,8 @@
 // Keeps an older commit from replacing a newer one by accident.
+//
+// The site's commit is that of the current revision or, if that has none, the latest one in the history that has not
+// been undone. After an undo, it is therefore the earlier revision's again. A checkout with the files of the current
+// revision is never refused. With --yes or at a terminal, its commit becomes the site's if it is newer.
 
 import { RevisionServiceService as revisions } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
 import { printable } from '../../../shared/telemetry/printable.js';

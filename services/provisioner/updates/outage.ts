@@ -1,4 +1,7 @@
 // Distinguishes an update that cut its node off from one that the node rolled back because discovery was down.
+//
+// The provisioner knows only when discovery itself was up. It therefore takes an outage of the node's network, or one
+// that ended in the first half of the timeout, for a fault of the content.
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { RecordedUpdate } from '../model/node-record.js';

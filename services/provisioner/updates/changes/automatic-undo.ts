@@ -1,4 +1,12 @@
 // Decides whether a failed change is undone without an operator.
+//
+// Nobody reviews such an undo, so it needs proof that the change is at fault, and that going back is safe. A node must
+// have rejected the content or failed to activate it, and the replaced revision must give each failed node exactly what
+// it had. For example, if a secret was rotated just before the change, the replaced revision renders other content too.
+// The secret may then be the cause, so the undo is declined.
+//
+// The undo takes back the whole change, including its freezes. It has the change's --batch, --max-failures, --wait and
+// --allow-deferred, but never --force or --allow-breaking.
 
 import { provesFailure } from '../../../../shared/model/causes.js';
 import { shortRevision } from '../../../../shared/model/profiles-revision.js';

@@ -1,4 +1,13 @@
 // Finds the revision to which the undo of a change goes back.
+//
+// A revision has worked on a node if it gives the node the content that the node last confirmed. If nodes have failed
+// with the change, the undo takes the latest earlier revision that has worked on them, even if it has failed on another
+// node. For example, web-1 runs revision A, web-2 runs the later B, and both fail with C. The undo of C then goes back
+// to A, the older of the two, unless B gives web-1 the same content as A.
+//
+// If no node has failed, the undo takes the latest earlier revision that has neither failed nor been undone, even if no
+// node has tried it. Repeating an undo updates the nodes that still have the withdrawn content, until another revision
+// is published.
 
 import { LRUCache } from 'lru-cache';
 import { shortChange } from '../../../../shared/model/change-id.js';

@@ -1,5 +1,10 @@
 // Keeps the assessment in each record current, so that lists and metrics need no plan. When the site changes, a scan finds
 // the nodes whose inputs differ, and only those are evaluated.
+//
+// A node's own files, facts, labels, row and secrets affect only that node, and another row affects the nodes that look
+// it up. A profile, with its parts, templates, sources and secrets, affects its nodes. A `match` or the list of
+// profiles also affects the nodes of later profiles, and those without one. The data file's columns, the CAs, the
+// provisioner's version, the settings that shape a reply, and a restore affect all nodes.
 
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';

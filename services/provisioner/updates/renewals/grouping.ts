@@ -1,4 +1,12 @@
 // The second step of choosing a renewal: decides which credentials go together, and when failed ones are retried.
+//
+// A service can need several certificates together, and one failing hook must not block the other credentials. Each
+// round of retries therefore tries all failed credentials, then a subset, and then each alone. The subsets are all but
+// one credential, and the pairs. For example, if nginx needs certificates a and b together, and the hook of c always
+// fails, the subset of a and b succeeds.
+//
+// No subset helps a service that needs three certificates together while two other credentials keep failing. The
+// operator must then repair one of those two hooks.
 
 import type { Credential } from '../../../../shared/model/installation.js';
 import { faultOf } from '../../model/node-condition.js';

@@ -1,4 +1,7 @@
 // Rate-limits renewals, so that no backlog, wrong clock or forged report runs the hooks of a whole fleet at once.
+//
+// Each cause of an early renewal has its own limit in each provisioner. Regular renewals are limited only so that the
+// backlog after an outage is spread over a quarter of the time that the credentials have left.
 
 import { LRUCache } from 'lru-cache';
 import { TokenBucket } from '../../../../shared/async/token-bucket.js';

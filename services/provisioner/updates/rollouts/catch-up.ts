@@ -1,5 +1,11 @@
 // Returns absent nodes to their rollouts when they check in again, and stops waiting for those that are gone. Each member
 // does this for the nodes that it owns.
+//
+// A node that returns receives the update only if its content is known to be what was planned, which rules out a helper
+// without a dry run. The rollout's batch size and failure limit still apply. The update is dropped if a later update or
+// provisioning has reached the node, or if a later rollout of the same content was stopped by an operator or has failed
+// on the node's profile. For example, web-1 misses change A, and change B then alters the same file. When web-1
+// returns, B's rollout updates it. If B is undone first, web-1 receives A.
 
 import {
   type Fingerprint,

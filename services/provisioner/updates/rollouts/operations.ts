@@ -57,6 +57,7 @@ export const operations: Readonly<Record<Rollout['operation'], Operation>> = {
     needsRuns: false,
     skippedState: 'SHUT_DOWN',
     skippedReasons: [],
+    // If the provisioner crashes before it stores the receipt, the node can count as unfinished although it has shut down.
     resultOf: ({ receipt }, { state }) =>
       receipt !== undefined || state === 'SHUT_DOWN' ? succeeded : undefined,
   },

@@ -1,5 +1,10 @@
 // HELPER step of an update: checks the reply against the plan and the node's installation, and selects the certificates
 // to keep.
+//
+// A node receives only the content that the plan found. If an edit of the profiles explains a difference, the rollout
+// stops with PROFILES_CHANGED. Otherwise only the node fails, with PLAN_CHANGED. That includes a node whose plan had no
+// content, because its input was not stored or its dry run failed, if the profiles have changed since or the dry run
+// now succeeds. If a CA changes after the plan, the node keeps the certificates that the plan did not list.
 
 import { credentialId, describeCredential, kindOf } from '../../../../shared/model/installation.js';
 import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
