@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { encodings } from '../../../../test/support/text-encodings.js';
 import { parseDataTable, rowOf } from './data-table.js';
@@ -111,3 +111,16 @@ test('lets the event loop run while it reads 50,000 rows', async () => {
   expect(rowOf(table, 'node-49999.example.net' as Identity)?.rack).toBe('049999');
   expect(turns).toBeGreaterThan(30);
 });
+
+test.each(['', '  ', '# a comment', 'n1', ',,,,'])(
+  'builds no error for the line %j, and counts it',
+  async (line) => {
+    const captureStackTrace = vi.spyOn(Error, 'captureStackTrace');
+    try {
+      await expect(read(`identity,rack\n${`${line}\n`.repeat(1_000)}n 2,a\n`)).rejects.toThrow('line 1002: ');
+      expect(captureStackTrace.mock.calls.length).toBeLessThan(100);
+    } finally {
+      captureStackTrace.mockRestore();
+    }
+  },
+);

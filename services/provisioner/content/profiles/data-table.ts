@@ -4,7 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate } from 'node:timers/promises';
-import { CsvError, type Parser, parse } from 'csv-parse';
+import { CsvError, Parser } from 'csv-parse';
 import { suggestion } from '../../../../shared/config/nearest.js';
 import { decodeText } from '../../../../shared/files/text-file.js';
 import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
@@ -56,7 +56,7 @@ export async function parseDataTable(
   const { offset, linesAbove, delimiter } = findHeader(name, text);
   if (hasTooManyRows(text.slice(offset), delimiter)) throw new ProfileError(`${name}: ${tooManyRows}`);
   const builder = new TableBuilder({ name, types, delimiter }, linesAbove + 1, warn);
-  const parser = parse({
+  const parser = new RowParser({
     delimiter,
     record_delimiter: '\n',
     relax_column_count: true,
@@ -83,6 +83,20 @@ export async function parseDataTable(
   return { name, bytes: bytes.length, digest, types, columns: builder.columns, rows: builder.rows };
 }
 
+/**
+ * Parses rows of any width at the same cost. Even with `relax_column_count`, csv-parse builds an error with a stack trace for each
+ * row whose width differs from that of the first, which costs many times more than the row. Here, every row counts as the first.
+ */
+class RowParser extends Parser {
+  rows = 0;
+
+  override push(row: unknown): boolean {
+    this.rows += 1;
+    Object.assign(this.info, { records: 0 });
+    return super.push(row);
+  }
+}
+
 const unclosedQuote = 'a quote is not closed; write a quote inside a quoted cell as ""';
 
 const tooManyRows = `the file has more than ${maxRows} rows`;
@@ -100,14 +114,14 @@ function hasTooManyRows(text: string, delimiter: string): boolean {
  * Yields the parser's input, and stops within two chunks of the limit on a row. The parser's own limit ignores separators,
  * so it would collect any number of empty cells.
  */
-async function* chunksOf(bytes: Buffer, parser: Parser): AsyncGenerator<Buffer> {
+async function* chunksOf(bytes: Buffer, parser: RowParser): AsyncGenerator<Buffer> {
   let rowCharacters = 0;
   for (let start = 0; start < bytes.length; start += chunkBytes) {
     const chunk = bytes.subarray(start, start + chunkBytes);
-    const recordsBefore = parser.info.records;
+    const rowsBefore = parser.rows;
     yield chunk;
     await setImmediate();
-    if (parser.info.records > recordsBefore) rowCharacters = 0;
+    if (parser.rows > rowsBefore) rowCharacters = 0;
     else rowCharacters += chunk.toString().length;
     if (rowCharacters > maxRowCharacters) throw new CsvError('CSV_MAX_RECORD_SIZE', 'the row is too long');
   }
