@@ -1,8 +1,9 @@
 import { copyFileSync, linkSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { loadBundle } from '../../services/provisioner/offline/profiles.js';
 import { slipway } from '../../test/support/fakes/fake-terminal.js';
-import { oneProfile, writeProfiles } from '../../test/support/profiles.js';
+import { oneProfile, replyFor, writeProfiles } from '../../test/support/profiles.js';
 import { temporaryDirectory } from '../../test/support/temporary-directory.js';
 import { readCheckout } from './checkout.js';
 
@@ -24,6 +25,32 @@ describe('a checkout', () => {
 
     writeFileSync(join(directory, 'secrets/pw'), 'another');
     expect((await readCheckout(join(directory, 'profiles.yaml'))).set.revision).toBe(set.revision);
+  });
+
+  it("has a directory's files, from which the provisioner loads the same revision", async () => {
+    const files = `[{ path: out, source: app/ }, { path: out/a, source: app/a.orig }, { path: t, template: app/z }]`;
+    const others = { 'app/a': 'a', 'app/a.orig': 'named', 'app/a~': 'stray', 'app/z/b': 'b', 'app-2/c': 'c' };
+    const directory = checkoutOf(oneProfile(`files: ${files}`), others);
+    symlinkSync('../app-2', join(directory, 'app/link'));
+    const { bundle, set } = await readCheckout(directory);
+    expect(bundle.files.map(({ path }) => path)).toEqual([
+      'profiles.yaml',
+      'app/a',
+      'app/link/c',
+      'app/z/b',
+      'app/a.orig',
+    ]);
+    const published = await loadBundle({ ...bundle, files: bundle.files.toReversed() });
+    expect(published.set.revision).toBe(set.revision);
+    expect(replyFor(published.set)).toEqual(replyFor(set));
+  });
+
+  it('refuses a directory that is outside', async () => {
+    const outside = checkoutOf('', { 'app/file': 'private' });
+    const checkout = (source: string) => dirname(writeProfiles(sending(source), {}, join(outside, 'repo')));
+    await expect(readCheckout(checkout('../app'))).rejects.toThrow('cannot be published');
+    symlinkSync('../app', join(outside, 'repo/link'));
+    await expect(readCheckout(checkout('link'))).rejects.toThrow('outside the directory');
   });
 
   it('follows links that stay in its directory, also if that is reached through one', async () => {

@@ -5,6 +5,9 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import {
   type Bundle,
   bundleProblem,
+  type DirectoryLister,
+  type FileKind,
+  listOnDisk,
   loadProfiles,
   type ProfileSet,
   PublishableFiles,
@@ -27,15 +30,17 @@ export interface Checkout {
   readonly set: ProfileSet;
 }
 
-/** A file that the loader has asked for. */
+/** A file that the loader has asked for, or a directory that it has listed. */
 export interface RequestedFile {
   /** As in Checkout. */
   readonly directory: string;
   /** Relative to the directory. */
   readonly name: string;
-  readonly kind: string;
+  readonly kind: FileKind | 'directory';
   /** Undefined if it could not be read. */
   readonly content: Buffer | undefined;
+  /** The directory source in which the loader has found the file, if any. */
+  readonly foundIn?: string | undefined;
 }
 
 export interface CheckoutOptions {
@@ -62,19 +67,29 @@ export async function readCheckout(
   const guard = new FileGuard(directory, detectsCopiedKeys);
   const contents = new Map<string, Buffer>();
   if (profilesContent !== undefined) contents.set(basename(file), profilesContent);
-  const read = async (each: string, limit: number, kind: string) => {
+  const roots = new Map<string, string>();
+  const list: DirectoryLister = async (each, scope) => {
+    // The guard refuses to read it, and the walk must not leave the checkout either.
+    if (each === scope.root && !isWithin(await realpath(each).catch(() => each), directory)) return undefined;
+    const names = await listOnDisk(each, scope);
+    if (names !== undefined)
+      onRead?.({ directory, name: relative(directory, each), kind: 'directory', content: undefined });
+    else if (each !== scope.root) roots.set(each, scope.root);
+    return names;
+  };
+  const read = async (each: string, limit: number, kind: FileKind) => {
     const name = relative(directory, each);
     try {
       const content = contents.get(name) ?? (await guard.read(each, limit));
       contents.set(name, content);
       return content;
     } finally {
-      onRead?.({ directory, name, kind, content: contents.get(name) });
+      onRead?.({ directory, name, kind, content: contents.get(name), foundIn: roots.get(each) });
     }
   };
   const site = enclosingSite(directory);
   const onHost = (each: string) => (site === undefined ? each : hostPathOf(site, each));
-  const files = new PublishableFiles(join(directory, basename(file)), read, onHost);
+  const files = new PublishableFiles(join(directory, basename(file)), read, onHost, list);
   const { set } = await loadProfiles(files, undefined, { secrets: 'MASK' });
   // Half of an edit can be valid.
   if (await files.hasChanged())

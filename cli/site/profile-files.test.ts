@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { oneProfile, writeProfiles } from '../../test/support/profiles.js';
 import { temporaryDirectory } from '../../test/support/temporary-directory.js';
 import { findProfileFiles } from './profile-files.js';
 
@@ -15,6 +16,19 @@ test.each([
   writeFileSync(join(folder, 'motd'), '{{ data.note }}');
   expect(await findProfileFiles(join(folder, 'profiles.yaml'), (path) => path)).toEqual({
     paths: [join(folder, 'nodes.csv'), join(folder, 'motd')],
+    isComplete: true,
+  });
+});
+
+test("finds a directory source's files and directories by the provisioner's paths", async () => {
+  const folder = temporaryDirectory();
+  writeProfiles(
+    oneProfile('files: [{ path: out, source: app }]'),
+    { 'app/inner/a': 'a', 'app/a~': 'b' },
+    folder,
+  );
+  expect(await findProfileFiles('/mount/profiles.yaml', (path) => path.replace('/mount', folder))).toEqual({
+    paths: ['/mount/app', '/mount/app/inner', '/mount/app/inner/a'],
     isComplete: true,
   });
 });

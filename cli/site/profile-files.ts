@@ -1,14 +1,18 @@
 // Finds the files that a profiles file names, without parsing all rows of a large data file.
 
+import { statSync } from 'node:fs';
 import {
+  type DirectoryLister,
   type FileKind,
+  listOnDisk,
   loadProfiles,
   ProfileFiles,
   readBounded,
 } from '../../services/provisioner/offline/profiles.js';
+import { ignoreErrors } from '../../shared/errors.js';
 
 export interface FoundProfileFiles {
-  /** As the provisioner sees them, without the profiles file itself. */
+  /** The files and the listed directories as the provisioner sees them, without the profiles file itself. */
   readonly paths: readonly string[];
   readonly secretsDirectory: string | undefined;
   /** False if the profiles are invalid. */
@@ -39,10 +43,15 @@ export async function findProfileFiles(
     if (path !== profiles) paths.add(path);
     return readBounded(onHost(path), limit);
   };
-  const sample = new SampledFiles(profiles, reader);
+  const lister: DirectoryLister = (path, { root, home }) => {
+    if (ignoreErrors(() => statSync(onHost(path)).isDirectory())) paths.add(path);
+    return listOnDisk(onHost(path), { root: onHost(root), home: onHost(home) });
+  };
+  const sample = new SampledFiles(profiles, reader, undefined, lister);
   let isComplete = await canLoad(sample);
   // The sample can end within a quoted cell.
-  if (!isComplete && sample.isTruncated) isComplete = await canLoad(new ProfileFiles(profiles, reader));
+  if (!isComplete && sample.isTruncated)
+    isComplete = await canLoad(new ProfileFiles(profiles, reader, undefined, lister));
   return { paths: [...paths], secretsDirectory: sample.secretsDirectory, isComplete };
 }
 

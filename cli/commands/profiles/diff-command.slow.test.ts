@@ -107,3 +107,25 @@ test('does not count an unchanged file of Git LFS as changed', async () => {
   expect(await summary('real')).toContain('0 nodes changed');
   expect(await summary('edited')).toContain('1 node changed');
 });
+
+test('lists a directory source as the revision has it, with its links and submodules', async () => {
+  const profiles = oneProfile('files: [{ path: out, source: app }]');
+  const site = Repository.create({
+    'profiles.yaml': profiles,
+    'app/old': 'old',
+    'app/.gitkeep': '',
+    'other/a': 'a',
+  });
+  symlinkSync('../other', site.path('app/link'));
+  site.addSubmodule('app/common', Repository.create({ 'inner/b': 'b' }));
+  site.git('mv', 'app/old', 'app/new');
+  const { out } = await diff('HEAD', site.path('profiles.yaml'), '--node', 'n1', '--json');
+  expect(JSON.parse(out).groups).toMatchObject([
+    {
+      files: [
+        { path: 'out/new', change: 'ADDED' },
+        { path: 'out/old', change: 'REMOVED' },
+      ],
+    },
+  ]);
+});

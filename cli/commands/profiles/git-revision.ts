@@ -3,7 +3,13 @@
 import { createHash } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { ProfileFiles, readBounded } from '../../../services/provisioner/offline/profiles.js';
+import {
+  type DirectoryLister,
+  type FileReader,
+  listOnDisk,
+  ProfileFiles,
+  readBounded,
+} from '../../../services/provisioner/offline/profiles.js';
 import { messageOf } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { quote } from '../../../shared/text.js';
@@ -34,7 +40,11 @@ export function filesAtRevision(revision: string, file: string, terminal: Termin
     const git = new Git(top, terminal.env);
     const { id, type } = lookUp(git, revision, '--batch-check');
     if (id === undefined || type === 'blob') throw new Error(`${top} has no such revision`);
-    return new ProfileFiles(join(cwd, basename(file)), async (path, limit) => {
+    const list: DirectoryLister = async (path, scope) => {
+      const name = relative(top, path);
+      return name.startsWith('../') ? await listOnDisk(path, scope) : listTree(git, id, name);
+    };
+    const read: FileReader = async (path, limit) => {
       const name = relative(top, path);
       if (name.startsWith('../')) {
         terminal.err(`warning: ${printable(path)} is outside the repository, so it is read from disk\n`);
@@ -44,7 +54,8 @@ export function filesAtRevision(revision: string, file: string, terminal: Termin
       if (content === undefined) throw new Error(`revision ${revision} has no file ${name}`);
       if (content.length > limit) throw new Error(`it exceeds the limit of ${limit} bytes`);
       return (await unchangedLfsFile(content, path, limit)) ?? content;
-    });
+    };
+    return new ProfileFiles(join(cwd, basename(file)), read, undefined, list);
   } catch (cause) {
     const message = `${quote(revision)} is not a file, and cannot be read as a git revision`;
     throw new UsageError(`${message}: ${messageOf(cause)}`, { cause });
@@ -61,10 +72,30 @@ function lookUp(git: Git, name: string, mode: '--batch' | '--batch-check', limit
   return { id, type, content: output.subarray(end + 1, -1) };
 }
 
-/** Reads a file of a submodule from the commit that the revision records for it. */
 function readBlob(git: Git, revision: string, name: string, limit: number): Buffer | undefined {
   const { type, content } = lookUp(git, `${revision}:${name}`, '--batch', limit);
   if (type === 'blob') return content;
+  const inner = enterSubmodule(git, revision, name);
+  return inner && readBlob(inner.git, inner.commit, inner.name, limit);
+}
+
+/** Returns the names in a directory, or undefined if the revision has no such directory. */
+function listTree(git: Git, revision: string, name: string): string[] | undefined {
+  // The reader reports such a name without quoting it, because it may be content.
+  if (/[\r\n\0]/.test(name)) return undefined;
+  const { id, type } = lookUp(git, `${revision}:${name}`, '--batch-check');
+  if (type === 'blob') return undefined;
+  if (type === 'tree' && id !== undefined) return git.list(['ls-tree', '-z', '--name-only', id]);
+  const inner = enterSubmodule(git, revision, `${name}/`);
+  return inner && listTree(inner.git, inner.commit, inner.name.replace(/\/$/, ''));
+}
+
+/** Finds the submodule that has a path, and the commit that the revision records for it. */
+function enterSubmodule(
+  git: Git,
+  revision: string,
+  name: string,
+): { git: Git; commit: string; name: string } | undefined {
   for (const { index } of name.matchAll(/\//g)) {
     const root = name.slice(0, index);
     const [entry = ''] = git.listFor(['ls-tree', '-z', revision], [root]);
@@ -73,7 +104,7 @@ function readBlob(git: Git, revision: string, name: string, limit: number): Buff
     const inner = git.at(join(git.directory, root));
     if (!existsSync(join(inner.directory, '.git')) || inner.findCommit(commit) === undefined)
       throw new Error(`the submodule ${root} lacks the commit ${commit}; check it out with its history`);
-    return readBlob(inner, commit, name.slice(index + 1), limit);
+    return { git: inner, commit, name: name.slice(index + 1) };
   }
   return undefined;
 }

@@ -268,3 +268,50 @@ it('makes apply and profiles check --publish fail without a connection, but not 
     err: expect.stringContaining('f has CRLF line endings'),
   });
 });
+
+describe('a directory source', () => {
+  const files = {
+    'app/a': 'a',
+    'app/inner/b': 'b',
+    'app/empty/.gitkeep': '',
+    '.gitignore': '*.env\n/built\n',
+  };
+  const siteWithDirectory = () => Repository.create({ 'profiles.yaml': profilesWith('app'), ...files });
+
+  it('makes the commit dirty if it has gained or lost a file', async () => {
+    const site = siteWithDirectory();
+    site.write({ 'app/a~': 'stray' });
+    await expectClean(site);
+    site.write({ 'app/new': 'new' });
+    expect(await isDirty(site)).toBe(true);
+    site.commit();
+    rmSync(site.path('app/inner'), { recursive: true });
+    expect(await isDirty(site)).toBe(true);
+    site.git('add', '--all');
+    expect(await isDirty(site)).toBe(true);
+    site.commit();
+    await expectClean(site);
+  });
+
+  it('cannot have an ignored file, unless git ignores all its files', async () => {
+    const site = siteWithDirectory();
+    site.write({ 'app/inner/db.env': 'password' });
+    await expect(read(site)).rejects.toThrow('app/inner/db.env is ignored by git');
+    site.git('add', '--force', 'app/inner/db.env');
+    site.commit();
+    await expectClean(site);
+    site.commit({ 'profiles.yaml': profilesWith('built'), 'built/a': 'a' });
+    expect(await isDirty(site)).toBe(true);
+  });
+
+  it('cannot be checked out in part', async () => {
+    const site = siteWithDirectory();
+    site.addSubmodule('app/common', Repository.create({ c: 'c', d: 'd' }));
+    await expectClean(site);
+    await expect(read(site.clone())).rejects.toThrow('app/common is a submodule that is not checked out');
+    rmSync(site.path('app/common/c'));
+    expect(await isDirty(site)).toBe(true);
+    site.git('sparse-checkout', 'set', 'app/empty');
+    await expect(read(site)).rejects.toThrow('app/inner/b is outside the sparse checkout');
+  });
+});

@@ -50,9 +50,7 @@ export async function readCheckedCheckout(path: string, env: NodeJS.ProcessEnv):
 /** @throws ConfigError */
 function check(git: Git, requested: readonly RequestedFile[]): Omit<CheckedCheckout, keyof Checkout> {
   const { directory } = git;
-  const files = requested.flatMap(({ name, kind, content }) =>
-    followLinks(directory, { path: name, content, kind: kind === 'source' ? 'SOURCE' : 'TEXT' }),
-  );
+  const files = requested.flatMap(workFilesOf);
   const { head, findings, failure } = readGitState(git, files);
   const unfinished = files.flatMap(({ path, content }): Finding[] => {
     const finding = content && contentFinding(content, failure !== undefined);
@@ -76,6 +74,19 @@ function check(git: Git, requested: readonly RequestedFile[]): Omit<CheckedCheck
     mayBeStale: stale.length > 0,
     warnings: [...stale, ...linesOf([...unfinished, ...findings], 'WARNING', directory)],
   };
+}
+
+function workFilesOf({ directory, name, kind, content, foundIn }: RequestedFile): WorkFile[] {
+  if (kind !== 'directory')
+    return followLinks(directory, {
+      path: name,
+      content,
+      kind: kind === 'source' ? 'SOURCE' : 'TEXT',
+      foundIn,
+    });
+  return followLinks(directory, { path: name, content, kind: 'DIRECTORY' }).map((file) =>
+    file.kind === 'DIRECTORY' ? { ...file, path: `${file.path}/` } : file,
+  );
 }
 
 function readGitState(git: Git, files: readonly WorkFile[]): GitState {

@@ -3,16 +3,22 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { isStrayName } from '../../../services/provisioner/offline/profiles.js';
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { type Git, GitError } from './run.js';
 
 export interface WorkFile {
-  /** Relative to the directory in which git runs, and without a symbolic link among its parents. */
+  /**
+   * Relative to the directory in which git runs, and without a symbolic link among its parents. A directory's path ends with a
+   * slash, or is empty.
+   */
   readonly path: string;
   /** The target, for a link. Undefined if the file could not be read. */
   readonly content: Buffer | undefined;
   /** A source reaches the nodes byte for byte, whereas the loader converts the line endings of a text. */
-  readonly kind: 'SOURCE' | 'TEXT' | 'LINK';
+  readonly kind: 'SOURCE' | 'TEXT' | 'LINK' | 'DIRECTORY';
+  /** Identifies the directory source in which the file was found, if any. */
+  readonly foundIn?: string | undefined;
 }
 
 export interface Finding {
@@ -62,6 +68,8 @@ export function inspectWorkTree(git: Git, commit: string | undefined, files: rea
   const read = own.filter((file): file is ReadFile => file.content !== undefined);
   return [
     ...own.flatMap((file) => findingAt(git, file.path, 'REFUSAL', indexProblem(file, index.get(file.path)))),
+    ...findAbsent(git, index, tree, own, new Set(nested.keys())),
+    ...findIgnored(git, index, read),
     ...findUnfiltered(git, index, read),
     ...findConvertedSources(git, read),
     ...findDirty(git, tree, read),
@@ -92,8 +100,13 @@ function splitLine(line: string): [fields: string[], path: string] {
 /** Returns the outermost parent of a path that is a submodule or an untracked repository. */
 function nestedRootOf(git: Git, index: Index, path: string): string | undefined {
   if (index.has(path)) return undefined;
-  const parents = [...path.matchAll(/\//g)].map((slash) => path.slice(0, slash.index));
-  return parents.find((parent) => index.get(parent)?.mode === modes.submodule || hasRepository(git, parent));
+  return parentsOf(path).find(
+    (parent) => index.get(parent)?.mode === modes.submodule || hasRepository(git, parent),
+  );
+}
+
+function parentsOf(path: string): string[] {
+  return [...path.matchAll(/\//g)].map((slash) => path.slice(0, slash.index));
 }
 
 function hasRepository(git: Git, path: string): boolean {
@@ -110,7 +123,8 @@ function inspectNested(
   if (entry?.isUnmerged) return findingAt(git, root, 'REFUSAL', unmerged);
   if (!hasRepository(git, root)) {
     // A copy of a checkout can have a submodule's files without its repository.
-    if (files.every(({ content }) => content !== undefined)) return dirtyAt(git, root);
+    const wanted = files.filter(({ kind }) => kind !== 'DIRECTORY');
+    if (wanted.length > 0 && wanted.every(({ content }) => content !== undefined)) return dirtyAt(git, root);
     return findingAt(git, root, 'REFUSAL', `is a submodule that is not checked out; ${updateSubmodules}`);
   }
   const inner = git.at(join(git.directory, root));
@@ -121,7 +135,10 @@ function inspectNested(
   return [...findings, ...findingAt(git, root, 'STALE', message)];
 }
 
-function indexProblem({ content, kind }: WorkFile, entry: IndexEntry | undefined): string | undefined {
+function indexProblem(
+  { content, kind }: Pick<WorkFile, 'content' | 'kind'>,
+  entry: IndexEntry | undefined,
+): string | undefined {
   if (entry === undefined) return undefined;
   if (entry.isUnmerged) return unmerged;
   if (content === undefined && entry.isSparse)
@@ -129,6 +146,47 @@ function indexProblem({ content, kind }: WorkFile, entry: IndexEntry | undefined
   if (entry.mode === modes.link && kind !== 'LINK' && content !== undefined && isBlob(content, entry.id))
     return 'is a symbolic link that git has checked out as a text file; clone again with "git clone -c core.symlinks=true"';
   return undefined;
+}
+
+/** Finds the files that git has below a listed directory, but that the work tree lacks. The nodes would lose them. */
+function findAbsent(
+  git: Git,
+  index: Index,
+  tree: Tree,
+  files: readonly WorkFile[],
+  nestedRoots: ReadonlySet<string>,
+): Finding[] {
+  const directories = new Set(files.flatMap(({ path, kind }) => (kind === 'DIRECTORY' ? path : [])));
+  if (directories.size === 0) return [];
+  const present = new Set([...files.map(({ path }) => path), ...nestedRoots]);
+  return [...new Set([...index.keys(), ...tree.keys()])].flatMap((path) => {
+    const prefixes = ['', ...parentsOf(path).map((parent) => `${parent}/`)];
+    const directory = prefixes.findLast((prefix) => directories.has(prefix));
+    if (directory === undefined || present.has(path)) return [];
+    if (path.slice(directory.length).split('/').some(isStrayName)) return [];
+    const problem = indexProblem({ content: undefined, kind: 'SOURCE' }, index.get(path));
+    return [...findingAt(git, path, 'REFUSAL', problem), ...(tree.has(path) ? dirtyAt(git, path) : [])];
+  });
+}
+
+/**
+ * Refuses the ignored files of a directory source, because nobody has named or reviewed them, and they may be secret. A directory
+ * that is ignored as a whole, such as the output of a build, is accepted like an ignored file that a profile names.
+ */
+function findIgnored(git: Git, index: Index, files: readonly ReadFile[]): Finding[] {
+  const found = files.filter(({ foundIn }) => foundIn !== undefined);
+  const untracked = found.flatMap(({ path }) => (index.has(path) ? [] : path));
+  const ignored = new Set(
+    git.listFor(['ls-files', '-z', '--others', '--ignored', '--exclude-standard'], untracked),
+  );
+  const withOtherFiles = new Set(
+    found.filter(({ path }) => !ignored.has(path)).map(({ foundIn }) => foundIn),
+  );
+  const message =
+    'is ignored by git, but is in a directory that the nodes receive; move it out of that directory, or run "git add --force"';
+  return found
+    .filter(({ path, foundIn }) => ignored.has(path) && withOtherFiles.has(foundIn))
+    .flatMap(({ path }) => findingAt(git, path, 'REFUSAL', message));
 }
 
 /** Finds the files that have the form in which git stores them, although a filter should have converted them. */

@@ -7,7 +7,8 @@ export {
   PublishableFiles,
 } from '../content/profiles/bundle.js';
 export { columnName, columnProblem } from '../content/profiles/data-table.js';
-export { type FileKind, ProfileFiles, readBounded } from '../content/profiles/files.js';
+export { type DirectoryLister, isStrayName, listOnDisk } from '../content/profiles/directory-listing.js';
+export { type FileKind, type FileReader, ProfileFiles, readBounded } from '../content/profiles/files.js';
 export { type LoadedProfiles, type LoadOptions, loadProfiles } from '../content/profiles/load.js';
 export { profileNotes } from '../content/profiles/notes.js';
 export {

@@ -5,7 +5,8 @@ import { setImmediate } from 'node:timers/promises';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { quote } from '../../../../shared/text.js';
 import { ProfileError } from '../../model/profile.js';
-import { type FileKind, ProfileFiles } from './files.js';
+import type { DirectoryLister } from './directory-listing.js';
+import { type FileKind, type FileReader, ProfileFiles } from './files.js';
 import { type LoadedProfiles, type LoadOptions, loadProfiles } from './load.js';
 import { invalid } from './profiles-file.js';
 import type { ProfileSize } from './sizes.js';
@@ -38,6 +39,11 @@ export class PublishableFiles extends ProfileFiles {
       );
     return await super.read(name, kind);
   }
+
+  /** A directory elsewhere counts as a file, which {@link read} refuses. */
+  override async list(name: string, kind: 'source' | 'template'): Promise<readonly string[] | undefined> {
+    return leavesDirectory(name) ? undefined : await super.list(name, kind);
+  }
 }
 
 class BundleFiles extends PublishableFiles {
@@ -62,7 +68,7 @@ export async function loadBundle(
 ): Promise<LoadedProfiles> {
   const contents = new Map(bundle.files.map(({ path, content }) => [path, content]));
   const unread = new Set(contents.keys());
-  const files = new BundleFiles(join(root, bundle.profilesFile), async (path, limit) => {
+  const read: FileReader = async (path, limit) => {
     // Parsing many templates in a row would block the event loop.
     await setImmediate();
     const name = relative(root, path);
@@ -71,13 +77,27 @@ export async function loadBundle(
     if (content.length > limit) throw new Error(`it has ${content.length} bytes; the limit is ${limit}`);
     unread.delete(name);
     return content;
-  });
+  };
+  const files = new BundleFiles(join(root, bundle.profilesFile), read, undefined, listerOf(contents));
   const problem = bundleProblem(bundle);
   if (problem !== undefined) throw invalid(files, [problem]);
   const loaded = await loadProfiles(files, features, { ...options, secrets: 'MASK' });
   const [extra] = unread;
   if (extra !== undefined) throw invalid(files, [`the profiles do not name the file ${printable(extra)}`]);
   return loaded;
+}
+
+/** A bundle has only files, whose paths imply the directories. */
+function listerOf(contents: ReadonlyMap<string, Buffer>): DirectoryLister {
+  return async (path) => {
+    const name = relative(root, path);
+    if (contents.has(name)) return undefined;
+    await setImmediate();
+    const prefix = `${name}/`;
+    const below = [...contents.keys()].filter((each) => each.startsWith(prefix));
+    if (below.length === 0) return undefined;
+    return [...new Set(below.map((each) => each.slice(prefix.length).replace(/\/.*/s, '')))];
+  };
 }
 
 /** Returns why the files cannot be published, whatever their content is. */

@@ -2,14 +2,16 @@
 
 import { createHash } from 'node:crypto';
 import { readFile, realpath, stat } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { errorCode, messageOf } from '../../../../shared/errors.js';
 import { versionOf } from '../../../../shared/files/file-version.js';
 import { processUser } from '../../../../shared/files/process-user.js';
 import { decodeText, TextFileError } from '../../../../shared/files/text-file.js';
 import { isWithin } from '../../../../shared/model/file-rules.js';
-import { maxFilesBytes } from '../../../../shared/model/node-files.js';
+import { maxFiles, maxFilesBytes } from '../../../../shared/model/node-files.js';
+import { printable } from '../../../../shared/telemetry/printable.js';
 import { ProfileError } from '../../model/profile.js';
+import { type DirectoryLister, isStrayName, listOnDisk, maxDirectoryEntries } from './directory-listing.js';
 import { maxSecretBytes } from './secret-values.js';
 
 /** In bytes. The YAML parser and Liquid block the event loop, so their inputs are small. */
@@ -32,18 +34,27 @@ export class ProfileFiles {
   readonly path: string;
   /** The absolute path of secrets_dir, once it is known. */
   secretsDirectory: string | undefined;
-  /** The version of each file just before it was read, including files that could not be read. */
+  /** The version of each file and directory just before it was read, including files that could not be read. */
   readonly #versions = new Map<string, string>();
   readonly #contents = new Map<string, Buffer>();
+  /** The result of {@link list}, by kind and path. */
+  readonly #listings = new Map<string, readonly string[] | undefined>();
   readonly #digests = new WeakMap<Buffer, string>();
   readonly #texts = new Map<Buffer, string>();
   readonly #hash = createHash('sha256');
   readonly #reader: FileReader;
+  readonly #lister: DirectoryLister;
   readonly #hostPathOf: (path: string) => string;
   #totalBytes = 0;
 
   /** @param hostPathOf converts a container's paths, if the set is read on its host */
-  constructor(path: string, reader: FileReader = readBounded, hostPathOf = (each: string): string => each) {
+  constructor(
+    path: string,
+    reader: FileReader = readBounded,
+    hostPathOf = (each: string): string => each,
+    lister: DirectoryLister = listOnDisk,
+  ) {
+    this.#lister = lister;
     this.#hostPathOf = hostPathOf;
     this.#reader = reader;
     this.path = resolve(path);
@@ -69,15 +80,14 @@ export class ProfileFiles {
       throw new ProfileError(
         `${name} is in secrets_dir; list it under secrets and write {{ secrets.NAME }}, or move it`,
       );
-    if (!this.#versions.has(path)) this.#versions.set(path, await this.versionOf(path));
+    await this.#watch(path);
     const content = await this.#reader(path, maxBytes[kind], kind).catch((cause: unknown) => {
       // The name may be content that was put under the wrong key.
       if ((kind === 'template' || kind === 'source') && /[\n=]|: |^.{256}/.test(name))
         throw new ProfileError(
           `${kind} does not name a readable file (${errorCode(cause) ?? 'invalid'}); for inline text, use content`,
         );
-      const hint = /\{[{%]/.test(name) ? `; the path in ${kind} is never rendered` : '';
-      throw new ProfileError(`${path} ${describeReadError(cause)}${hint}`, { cause });
+      throw new ProfileError(`${path} ${describeReadError(cause)}${hintFor(name, kind)}`, { cause });
     });
     this.#totalBytes += content.length;
     if (this.#totalBytes > maxTotalBytes)
@@ -87,6 +97,66 @@ export class ProfileFiles {
     if (kind !== 'secret') this.#hash.update(`${content.length}:`).update(content);
     this.#contents.set(`${kind} ${path}`, content);
     return content;
+  }
+
+  /**
+   * Returns the paths of the files below a directory, relative to it and in a fixed order, or undefined if `name` is not a
+   * directory. It reads them all, so that a bundle has the same list even if a profile overrides a file.
+   *
+   * @throws ProfileError
+   */
+  async list(name: string, kind: 'source' | 'template'): Promise<readonly string[] | undefined> {
+    const root = this.pathOf(name);
+    const key = `${kind} ${root}`;
+    if (this.#listings.has(key)) return this.#listings.get(key);
+    const names = await this.#walk(root);
+    if (names !== undefined) {
+      // An accidentally emptied directory would otherwise remove its files from every node.
+      if (names.length === 0)
+        throw new ProfileError(
+          `the directory ${name} has no file to deliver; add one, or remove the entry to remove its files from the nodes`,
+        );
+      if (names.length > maxFiles)
+        throw new ProfileError(`the directory ${name} has ${names.length} files; the limit is ${maxFiles}`);
+      // Renaming a file changes the revision.
+      this.#hash.update(JSON.stringify(names));
+      for (const each of names) await this.read(join(name, each), kind);
+    }
+    this.#listings.set(key, names);
+    return names;
+  }
+
+  async #walk(root: string): Promise<string[] | undefined> {
+    const scope = { root, home: this.pathOf('.') };
+    const found: string[] = [];
+    // The loop also visits the paths that it appends.
+    const paths = [root];
+    for (const path of paths) {
+      await this.#watch(path);
+      const entries = await this.#lister(path, scope).catch((cause: unknown) => {
+        throw new ProfileError(printable(`${path} ${describeReadError(cause)}`), { cause });
+      });
+      if (entries === undefined && path === root) return undefined;
+      if (entries === undefined) found.push(relative(root, path));
+      for (const entry of entries?.filter((each) => !isStrayName(each)) ?? []) {
+        // U+FFFD stands for bytes that are not UTF-8.
+        if (/[\p{Cc}\ufffd]/u.test(entry))
+          throw new ProfileError(
+            `the name of ${printable(join(path, entry))} has a control character or is not UTF-8; rename it`,
+          );
+        paths.push(join(path, entry));
+      }
+      if (paths.length - 1 > maxDirectoryEntries)
+        throw new ProfileError(
+          `${root} has more than ${maxDirectoryEntries} files and subdirectories, which is the limit`,
+        );
+    }
+    return found.sort();
+  }
+
+  /** A directory's version changes when it gains or loses an entry. */
+  async #watch(path: string): Promise<void> {
+    if (!this.#versions.has(path)) this.#versions.set(path, await this.versionOf(path));
   }
 
   /** Reads UTF-8 or UTF-16, and converts line endings to LF. @throws ProfileError */
@@ -108,6 +178,7 @@ export class ProfileFiles {
   /** Frees the content. The versions remain. */
   release(): void {
     this.#contents.clear();
+    this.#listings.clear();
     this.#texts.clear();
   }
 
@@ -129,6 +200,12 @@ export class ProfileFiles {
       (isWithin(path, directory) || isWithin(await real(path), await real(directory)))
     );
   }
+}
+
+function hintFor(name: string, kind: FileKind): string {
+  if (/\{[{%]/.test(name)) return `; the path in ${kind} is never rendered`;
+  const isPattern = name.includes('*') && (kind === 'source' || kind === 'template');
+  return isPattern ? '; patterns are not expanded, so name the directory instead' : '';
 }
 
 /** The {@link FileReader} for the file system. */

@@ -140,7 +140,7 @@ test.each<[string | Buffer, string]>([
   [oneProfile('configuration: { "a=b": c }'), 'line 4: configuration: "a=b": is not a valid setting key'],
   [oneProfile('files: [{ path: ../a, content: a }]'), 'must not contain ".."'],
   [oneProfile('files: [{ path: a, source: "{{ identity }}" }]'), 'the path in source is never rendered'],
-  [oneProfile('files: [{ path: a, source: . }]'), 'not a regular file'],
+  [oneProfile('files: [{ path: a, source: . }]'), 'it contains the profiles file'],
   [oneProfile('certificate:', '  directory: a', '  lifetime: 30'), 'line 6: certificate.lifetime: expected'],
   [oneProfile('defer: a') + oneProfile('defer: a').slice(10), 'line 5: an earlier profile is also named p'],
   [Buffer.from(oneProfile('defer: é'), 'latin1'), 'save it as UTF-8'],

@@ -5,6 +5,7 @@ import { setImmediate } from 'node:timers/promises';
 import { ProfileError } from '../../model/profile.js';
 import { compileProfile } from './compile.js';
 import { columnName, columnProblem, type DataTable, parseDataTable } from './data-table.js';
+import { expandDirectories } from './expand-directories.js';
 import type { ProfileFiles } from './files.js';
 import { mergeParts } from './parts.js';
 import type { Profile, ProfileSet } from './profile-set.js';
@@ -126,7 +127,9 @@ class Loader {
       if (profiles.has(own.name))
         this.#problems.add(`${locate([...at, 'name'])}: an earlier profile is also named ${own.name}`);
       await this.#attempt(async () => {
-        const merged = mergeParts(own, at, settings.parts ?? {}, locate);
+        const written = { profile: own, parts: settings.parts ?? {}, locate };
+        const expanded = await expandDirectories(written, at, this.#files);
+        const merged = mergeParts(expanded.profile, at, expanded.parts, expanded.locate);
         for (const value of Object.values(merged.settings))
           if (typeof value === 'object') entries += Object.keys(value).length;
         profiles.set(own.name, await compileProfile(merged.settings, { ...context, locate: merged.locate }));

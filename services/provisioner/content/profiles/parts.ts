@@ -105,9 +105,14 @@ function entriesOf(settings: PartSettings, key: keyof PartSettings, at: KeyPath)
   return Object.entries(value).map(([id, item]) => ({ id, value: item, origin: [...at, key, id] }));
 }
 
+/** Returns the same text for two spellings of one path on a node. */
+export function idOfPath(path: string): string {
+  return posix.join(path, '.');
+}
+
 function idOf(item: NonNullable<PartSettings['secrets' | 'directories' | 'certificates']>[number]): string {
   if (typeof item === 'string') return item;
-  if ('path' in item) return posix.join(item.path, '.');
+  if ('path' in item) return idOfPath(item.path);
   const name = item.bundle ?? item.cert_file ?? defaultFileNames.certificate;
   return posix.join(posix.isAbsolute(name) ? '' : (item.directory ?? ''), name);
 }

@@ -1,4 +1,4 @@
-import { chmodSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { systemClock } from '../../../../shared/async/clock.js';
@@ -42,6 +42,18 @@ test('keeps the last valid set and reports the problem until a missing file appe
   expect(await contentAfter(2)).toBe('new');
   expect(source.status.problem).toBe('');
   expect(source.status.revision).not.toBe(revision);
+});
+
+test('notices a file that enters or leaves a directory, and keeps the last one', async () => {
+  const path = writeProfiles(using('app'), { 'app/inner/b': 'b' });
+  const { source, contentAfter, write } = await open(path);
+  write('app/inner/a', 'a');
+  expect(await contentAfter(2)).toBe('a');
+  rmSync(join(path, '../app/inner/a'));
+  expect(await contentAfter(2)).toBe('b');
+  rmSync(join(path, '../app/inner/b'));
+  expect(await contentAfter(2)).toBe('b');
+  expect(source.status.problem).toContain('has no file to deliver');
 });
 
 test('follows a swapped symbolic link, as in a Kubernetes volume', async () => {

@@ -141,9 +141,17 @@ const partFields = {
   secrets: oneOrMore(secretName).optional().describe('The secrets that templates may use, as secrets.NAME.'),
   files: z
     .array(
-      map({ ...attributes, ...contentFields, encoding: z.enum(['text', 'base64']).optional() }).check(
-        hasOneContent,
-      ),
+      map({
+        ...attributes,
+        ...contentFields,
+        template: contentFields.template.describe(
+          'A file with a Liquid template, or a directory of them, relative to this file.',
+        ),
+        source: contentFields.source.describe(
+          'A file that is sent unchanged, or a directory whose files are sent below path, relative to this file.',
+        ),
+        encoding: z.enum(['text', 'base64']).optional(),
+      }).check(hasOneContent),
     )
     .optional(),
   directories: z.array(map(attributes)).optional(),
@@ -160,7 +168,7 @@ const partFields = {
   supplied_certificate: map({ certificate: document, ca: document, key: document, ssldir: filled })
     .partial()
     .optional()
-    .describe('Sends an existing certificate, CA and key in PEM.'),
+    .describe('Sends an existing certificate, CA and unencrypted RSA or EC key, all in PEM.'),
   server_claims: map({
     ou: text,
     exp: filled,
