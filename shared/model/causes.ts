@@ -265,7 +265,7 @@ export const runFailures = {
     meaning: 'SOURCE supplied an unusable private key',
     remedy: step(
       'EDIT',
-      'Convert the key (openssl rsa -traditional), enable features.jwt, or make SOURCE omit key',
+      'Supply the unencrypted RSA or EC key of the certificate in PEM, enable features.jwt, or make SOURCE omit key',
     ),
     endsWithEdit: true,
   },

@@ -103,16 +103,47 @@ test('ignores whitespace and text around a key', () => {
   expect(decryptKey(`\n${pem}\n`, passphrase).reveal()).toBe(plain);
 });
 
+const sec1 = ec.export({ type: 'sec1', format: 'pem' }).toString();
+const block = (label: string, base64: string) =>
+  `-----BEGIN ${label}-----\n${base64}\n-----END ${label}-----\n`;
+const bag = 'Bag Attributes\n    localKeyID: 01 00\nKey Attributes: <No Attributes>\n';
+
+test.each([
+  ['RSA in PKCS#8', pkcs8, plain],
+  ['EC in PKCS#8', ec.export({ type: 'pkcs8', format: 'pem' }).toString(), sec1],
+  ['EC in SEC1', sec1, sec1],
+  ['EC after its parameters', block('EC PARAMETERS', 'BggqhkjOPQMBBw==') + sec1, sec1],
+  ['an export of PKCS#12', bag + block('CERTIFICATE', 'AAAA') + bag + pkcs8, plain],
+  ['a byte order mark and CRLF', `\ufeff${pkcs8.replaceAll('\n', '\r\n')}`, plain],
+])('transfers %s', (_what, key, received) => {
+  const pem = encryptKey(new Secret(key), passphrase);
+  // Released agents accept only the label of PKCS#1.
+  expect(pem.split('\n', 2)).toEqual([received.split('\n')[0], 'Proc-Type: 4,ENCRYPTED']);
+  expect(decryptKey(pem, passphrase).reveal()).toBe(received);
+});
+
 test.each<[string, string, string, RegExp]>([
-  ['PKCS#8', pkcs8, 'KEY_UNSUITABLE', /"PRIVATE KEY".*PKCS#1.*openssl rsa -traditional/],
-  ['an EC key', ec.export({ type: 'sec1', format: 'pem' }).toString(), 'KEY_UNSUITABLE', /"EC PRIVATE KEY"/],
+  [
+    'an Ed25519 key',
+    generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+    'KEY_UNSUITABLE',
+    /type ed25519; expected RSA or EC/,
+  ],
+  ['an SSH key', block('OPENSSH PRIVATE KEY', 'swordfish'), 'KEY_UNSUITABLE', /format of OpenSSH/],
+  ['a certificate', block('CERTIFICATE', 'swordfish'), 'KEY_UNSUITABLE', /block "CERTIFICATE"/],
+  [
+    'encrypted PKCS#8',
+    ec.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase }).toString(),
+    'KEY_UNSUITABLE',
+    /is encrypted; remove its passphrase/,
+  ],
   [
     'a key that is encrypted',
     encryptKey(new Secret(plain), passphrase),
     'KEY_UNSUITABLE',
-    /encrypted already/,
+    /is encrypted; remove its passphrase/,
   ],
-  ['two keys', plain + plain, 'MALFORMED', /2 PEM blocks/],
+  ['two keys', plain + plain, 'MALFORMED', /2 private keys/],
   ['non-PEM text', 'swordfish', 'MALFORMED', /not PEM/],
   ['empty input', '', 'MALFORMED', /not PEM/],
   ['corrupt PEM', plain.replace(/\n[^-]+\n/, '\nswordfish\n'), 'MALFORMED', /cannot be read/],

@@ -1,8 +1,8 @@
-// Encrypts a private key for transfer to a node, as legacy encrypted PEM with an X25519 shared secret as the
-// passphrase.
+// Parses a supplied private key, and encrypts it for transfer to a node, as legacy encrypted PEM with an X25519 shared secret
+// as the passphrase.
 
 import { createPrivateKey, diffieHellman, generateKeyPairSync, type KeyObject } from 'node:crypto';
-import { pemBlocks } from './pem.js';
+import { type PemBlock, pemBlocks } from './pem.js';
 import { publicKeyFromRaw, rawPublicKey } from './raw-keys.js';
 import { Secret } from './secret.js';
 import { TrustError } from './trust-error.js';
@@ -39,70 +39,70 @@ export function sharedSecret(privateKey: KeyObject, peerPublicKey: Uint8Array): 
 }
 
 /**
- * Encrypts a private key as PKCS#1 PEM with `Proc-Type: 4,ENCRYPTED` and AES-256-CBC.
+ * Parses an unencrypted RSA or EC key in PKCS#8, PKCS#1 or SEC1 PEM. It ignores other text and other blocks, such as the
+ * EC PARAMETERS that OpenSSL writes, or the attributes and certificates in an export of PKCS#12.
  *
- * @param key an RSA key in PKCS#1 PEM
+ * @throws TrustError KEY_UNSUITABLE or MALFORMED. The message never quotes the key.
+ */
+export function parseSuppliedKey(key: Secret): KeyObject {
+  const block = singleKeyBlock(key.reveal());
+  if (block.label === 'ENCRYPTED PRIVATE KEY' || isEncrypted(block.text))
+    throw new TrustError('KEY_UNSUITABLE', 'the key is encrypted; remove its passphrase with "openssl pkey"');
+  if (block.label === 'OPENSSH PRIVATE KEY')
+    throw new TrustError('KEY_UNSUITABLE', `the key has the format of OpenSSH; expected ${expectedFormat}`);
+  return parse({ key: block.text }, 'the key is damaged, and cannot be read');
+}
+
+/**
+ * Encrypts a private key with `Proc-Type: 4,ENCRYPTED` and AES-256-CBC. An RSA key becomes PKCS#1, which every agent accepts.
+ * An EC key becomes SEC1, which needs `Features.ec_keys`.
+ *
+ * @param key as for {@link parseSuppliedKey}
  * @param passphrase the shared secret
  * @throws TrustError KEY_UNSUITABLE or MALFORMED. The message never quotes the key.
  */
 export function encryptKey(key: Secret, passphrase: Uint8Array): string {
-  const pem = singleRsaBlock(key.reveal());
-  if (isEncrypted(pem)) {
-    throw new TrustError(
-      'KEY_UNSUITABLE',
-      `the key is encrypted already; expected unencrypted ${expectedFormat}`,
-    );
-  }
-  const parsed = parse({ key: pem }, 'the key cannot be read');
-  return parsed
-    .export({
-      type: 'pkcs1',
-      format: 'pem',
-      cipher: 'aes-256-cbc',
-      passphrase: Buffer.from(passphrase),
-    })
-    .toString();
+  return toTraditionalPem(parseSuppliedKey(key), {
+    cipher: 'aes-256-cbc',
+    passphrase: Buffer.from(passphrase),
+  });
 }
 
 /**
  * Decrypts legacy encrypted PEM, such as the output of {@link encryptKey}.
  *
- * @returns the key in PKCS#1 PEM
- * @throws TrustError MALFORMED if the text is not encrypted PEM or the passphrase is wrong; KEY_UNSUITABLE if
- *   it is not PKCS#1
+ * @returns an RSA key in PKCS#1 PEM, or an EC key in SEC1 PEM
+ * @throws TrustError MALFORMED if the text is not encrypted PEM or the passphrase is wrong; KEY_UNSUITABLE for another type of key
  */
 export function decryptKey(text: string, passphrase: Uint8Array): Secret {
-  const pem = singleRsaBlock(text);
-  if (!isEncrypted(pem)) throw new TrustError('MALFORMED', 'the key is not encrypted');
+  const block = singleKeyBlock(text);
+  if (!isEncrypted(block.text)) throw new TrustError('MALFORMED', 'the key is not encrypted');
   const parsed = parse(
-    { key: pem, passphrase: Buffer.from(passphrase) },
+    { key: block.text, passphrase: Buffer.from(passphrase) },
     'the key cannot be decrypted: it is damaged, or was encrypted with another passphrase',
   );
-  return new Secret(parsed.export({ type: 'pkcs1', format: 'pem' }).toString());
+  return new Secret(toTraditionalPem(parsed));
 }
 
-const label = 'RSA PRIVATE KEY';
-const expectedFormat = `PKCS#1 PEM of an RSA key ("BEGIN ${label}"; convert with openssl rsa -traditional)`;
+const expectedFormat = 'an RSA or EC private key in PEM (PKCS#8, PKCS#1 or SEC1)';
 
-/** Returns the text's only PEM block, which must be an RSA private key. */
-function singleRsaBlock(text: string): string {
+function singleKeyBlock(text: string): PemBlock {
   const blocks = pemBlocks(text);
-  const [block] = blocks;
-  if (block === undefined)
+  const keys = blocks.filter(({ label }) => label.endsWith('PRIVATE KEY'));
+  if (keys.length > 1)
+    throw new TrustError('MALFORMED', `there are ${keys.length} private keys; expected one`);
+  if (keys[0] !== undefined) return keys[0];
+  if (blocks[0] === undefined)
     throw new TrustError('MALFORMED', `the key is not PEM; expected ${expectedFormat}`);
-  if (blocks.length > 1) {
-    throw new TrustError(
-      'MALFORMED',
-      `${blocks.length} PEM blocks instead of one; expected ${expectedFormat}`,
-    );
-  }
-  if (block.label !== label) {
-    throw new TrustError(
-      'KEY_UNSUITABLE',
-      `the key is a PEM block "${block.label}"; expected ${expectedFormat}`,
-    );
-  }
-  return block.text;
+  throw new TrustError(
+    'KEY_UNSUITABLE',
+    `the key is a PEM block "${blocks[0].label}"; expected ${expectedFormat}`,
+  );
+}
+
+function toTraditionalPem(key: KeyObject, encryption?: { cipher: string; passphrase: Buffer }): string {
+  const type = key.asymmetricKeyType === 'rsa' ? 'pkcs1' : 'sec1';
+  return key.export({ type, format: 'pem', ...encryption }).toString();
 }
 
 /** RFC 1421, section 4.6.1.1, as OpenSSL and Go write it. */
@@ -118,6 +118,6 @@ function parse(input: { key: string; passphrase?: Buffer }, errorMessage: string
   } catch {
     throw new TrustError('MALFORMED', errorMessage);
   }
-  if (key.asymmetricKeyType !== 'rsa') throw new TrustError('MALFORMED', errorMessage);
-  return key;
+  if (key.asymmetricKeyType === 'rsa' || key.asymmetricKeyType === 'ec') return key;
+  throw new TrustError('KEY_UNSUITABLE', `the key has the type ${key.asymmetricKeyType}; expected RSA or EC`);
 }

@@ -42,6 +42,7 @@ export interface NodeSupport {
   readonly nodeSupportsCertificates?: boolean | undefined;
   readonly nodeSupportsNamedCertificates?: boolean | undefined;
   readonly nodeSupportsSecrets?: boolean | undefined;
+  readonly nodeSupportsEcKeys?: boolean | undefined;
   readonly nodeChecksReconnect?: boolean | undefined;
   readonly nodeKeepsIdentity?: boolean | undefined;
   readonly nodeIsManaged?: boolean | undefined;
@@ -59,6 +60,7 @@ export function supportOf({ features, enrolment }: NodeDescription): NodeSupport
     nodeSupportsCertificates: features.certificates === true,
     nodeSupportsNamedCertificates: features.namedCertificates === true,
     nodeSupportsSecrets: features.secrets === true,
+    nodeSupportsEcKeys: features.ecKeys === true,
     nodeChecksReconnect: features.reconnectCheck,
     nodeKeepsIdentity: features.keepsIdentity,
     nodeIsManaged: features.managed === true,

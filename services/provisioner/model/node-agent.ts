@@ -39,6 +39,7 @@ export interface NodeFeatures {
   readonly reconnectCheck?: boolean | undefined;
   readonly attributeResets?: boolean | undefined;
   readonly keepsIdentity?: boolean | undefined;
+  readonly ecKeys?: boolean | undefined;
   readonly downloads?: boolean | undefined;
   /** Set if the agent can replace itself. */
   readonly architecture?: Architecture | undefined;

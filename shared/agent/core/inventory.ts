@@ -40,6 +40,7 @@ export const fixedFeatures = {
   reconnectCheck: true,
   attributeResets: true,
   keepsIdentity: true,
+  ecKeys: true,
 } as const;
 
 /** Ignores the order of the top-level facts, which depends on how fast each was collected. */

@@ -106,11 +106,11 @@ describe('a private key', () => {
     expect(outcomeOf(check(otherSecret))).toBe('ARGUMENT_INVALID key_pem');
   });
 
-  test('is an invalid argument if it is not RSA', () => {
+  test('can be an EC key', () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const keyPem = privateKey
       .export({ format: 'pem', type: 'sec1', cipher: 'aes-256-cbc', passphrase })
       .toString();
-    expect(outcomeOf(check({ ...encrypted(sent), keyPem }))).toBe('ARGUMENT_INVALID key_pem');
+    expect(outcomeOf(check({ ...encrypted(sent), keyPem }))).toBe('matches');
   });
 });

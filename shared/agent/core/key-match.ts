@@ -17,7 +17,7 @@ export interface NodeKeys extends OwnKeys {
 export type KeyMatch =
   | {
       readonly ok: true;
-      /** PKCS#1. Empty if no key was sent. */
+      /** PKCS#1 or SEC1. Empty if no key was sent. */
       readonly privateKeyPem: string;
     }
   | { readonly ok: false; readonly refusal: Refusal };

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,
   existsSync,
@@ -10,6 +11,7 @@ import {
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { snapshot } from '../../support/directory-snapshot.js';
+import { writeProfiles } from '../../support/profiles.js';
 import { Site, timeoutMs } from './site.js';
 
 const identity = 'web1.example.net';
@@ -64,6 +66,41 @@ test('an update does what its plan said, and the plan follows the settings of th
   await agent.stop();
   site.agent({ SLIPWAY_IDENTITY: identity, SLIPWAY_ALLOWED_PATHS: at('other') });
   await expect.poll(plan, { timeout: timeoutMs, interval: 1_000 }).toMatchObject({ added: [at('other/a')] });
+});
+
+test('a file that leaves a directory source leaves the node, and a supplied EC key arrives', async () => {
+  const site = await Site.start();
+  const app = site.newDirectory('app');
+  const ssldir = site.newDirectory('ssl');
+  const openssl = (args: string, cwd: string) =>
+    execFileSync('openssl', args.split(' '), { cwd, stdio: 'pipe' });
+  openssl('ecparam -genkey -name prime256v1 -out bought.key', site.directory);
+  openssl(`req -x509 -key bought.key -subj /CN=${identity} -out bought.pem`, site.directory);
+  const profile = {
+    name: 'web',
+    match: { identity },
+    files: [{ path: app, source: 'tree' }],
+    supplied_certificate: { certificate: { source: 'bought.pem' }, key: { source: 'bought.key' }, ssldir },
+  };
+  writeProfiles(
+    JSON.stringify({ profiles: [profile] }),
+    { 'tree/a': 'a', 'tree/tls/b': 'b' },
+    site.directory,
+  );
+  const plan = async () => JSON.parse((await site.operator('plan', '--json')).stdout).nodes[0];
+  // The command waits for the provisioner to reload.
+  await plan();
+  site.agent({ SLIPWAY_IDENTITY: identity, SLIPWAY_ALLOWED_PATHS: `${app},${ssldir}` });
+  await site.confirmed();
+  expect(readFileSync(join(app, 'tls/b'), 'utf8')).toBe('b');
+  expect(openssl('pkey -in private.pem -pubout', ssldir)).toEqual(
+    openssl('x509 -in certificate.pem -pubkey -noout', ssldir),
+  );
+
+  rmSync(join(site.directory, 'tree/tls/b'));
+  expect((await plan()).effects).toMatchObject({ deleted: [join(app, 'tls/b')] });
+  expect(await site.operator('update', identity)).toMatchObject({ code: 0 });
+  expect([existsSync(join(app, 'a')), existsSync(join(app, 'tls/b'))]).toEqual([true, false]);
 });
 
 test.runIf(process.geteuid?.() === 0)(

@@ -121,20 +121,24 @@ export class CanarySecrets {
     this.#addKey("the helper's key for a node", key);
     const pkcs1 = String(key.export({ type: 'pkcs1', format: 'pem' }));
     this.#addPem("the helper's key for a node, in PEM", pkcs1);
-    this.#addPem("the helper's key of the wrong kind, in PEM", pkcs8);
+    const ed25519 = String(
+      generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }),
+    );
+    this.#addPem("the helper's key for a node, in PKCS#8", pkcs8);
+    this.#addPem("the helper's key of the wrong kind, in PEM", ed25519);
     const other = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
     this.#addKey("the helper's key that matches no certificate", other);
     const answers: Readonly<
       Record<string, { out: object | string; err?: string; sh?: string; reason?: string }>
     > = {
       default: { out: good },
-      'node-00002': { out: { ...good, key: pkcs1, certificate: certificatePem, ca: certificatePem } },
+      'node-00002': { out: { ...good, key: pkcs8, certificate: certificatePem, ca: certificatePem } },
       'node-00003': { out: good, err: 'helper stderr marker', sh: 'exit 3', reason: 'HELPER_EXIT' },
       'node-00004': { out: truncated, reason: 'HELPER_INVALID' },
       'node-00005': { out: `${setting.text} ${truncated}`, reason: 'HELPER_INVALID' },
       'node-00006': { out: { configuration: [setting.text] }, reason: 'HELPER_INVALID' },
       'node-00007': { out: { ...good, key: { pem: pkcs1 } }, reason: 'HELPER_INVALID' },
-      'node-00008': { out: { ...good, key: pkcs8 }, reason: 'KEY_INVALID' },
+      'node-00008': { out: { ...good, key: ed25519 }, reason: 'KEY_INVALID' },
       'node-00009': { out: { ...good, key: broken.text }, reason: 'KEY_INVALID' },
       'node-00010': { out: { ...good, key: pemAround(broken.text) }, reason: 'KEY_INVALID' },
       'node-00011': {
@@ -143,7 +147,7 @@ export class CanarySecrets {
           key: String(other.export({ type: 'pkcs1', format: 'pem' })),
           certificate: certificatePem,
         },
-        reason: 'KEY_CHANGED',
+        reason: 'KEY_INVALID',
       },
       'node-00012': { out: { configuration: { x: `${setting.text}\n` } }, reason: 'RPC_FAILED' },
       'node-00013': {

@@ -91,6 +91,7 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
     reconnectCheck: reply.features?.reconnectCheck,
     attributeResets: reply.features?.attributeResets,
     keepsIdentity: reply.features?.keepsIdentity,
+    ecKeys: reply.features?.ecKeys,
     downloads: reply.features?.downloads,
     architecture: architectures.find((each) => each === reply.features?.architecture),
   };

@@ -227,9 +227,13 @@ describe('a key from the helper', () => {
   it.each([
     ['that is not PEM', new Secret('s3cret stuff that is no key, and much too long'), /PEM/],
     [
-      'in PKCS#8 format',
-      new Secret(createPrivateKey(pkcs1.reveal()).export({ type: 'pkcs8', format: 'pem' }).toString()),
-      /openssl rsa -traditional/,
+      'that is encrypted',
+      new Secret(
+        createPrivateKey(pkcs1.reveal())
+          .export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'a' })
+          .toString(),
+      ),
+      /remove its passphrase/,
     ],
   ])('%s fails the run without appearing in the message', async (_name, key, message) => {
     const { harness } = await startHarness({ features: { jwt: true } });

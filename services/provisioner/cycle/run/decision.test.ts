@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Secret } from '../../../../shared/trust/secret.js';
 import { TrustError } from '../../../../shared/trust/trust-error.js';
+import { makeCertificate } from '../../../../test/support/certificates.js';
 import { helperReply } from '../../../../test/support/fakes/fake-helper.js';
 import type { HelperReply } from '../../model/helper.js';
 import { type Decision, type DecisionContext, decide } from './decision.js';
@@ -89,6 +90,27 @@ describe('credentials', () => {
       message: expect.stringContaining('features.jwt'),
     });
     expect(decided({ key }, { encryptKey: undefined })).toMatchObject({ reason: 'KEY_INVALID' });
+  });
+
+  test("a key that does not match its certificate fails the run, under the profile's name", async () => {
+    const [own, other] = await Promise.all([makeCertificate(), makeCertificate({ key: 'RSA' })]);
+    const reply = { key: new Secret(own.keyPem), profile: { name: 'web', revision: '1' } };
+    expect(decided({ ...reply, certificate: own.certificatePem + other.certificatePem }).kind).toBe(
+      'CONFIGURE',
+    );
+    expect(decided({ ...reply, certificate: other.certificatePem + own.certificatePem })).toMatchObject({
+      reason: 'KEY_INVALID',
+      message: expect.stringMatching(/^supplied_certificate.key of the profile web .* does not match/),
+    });
+  });
+
+  test('an EC key needs an agent that supports it, and an RSA key does not', async () => {
+    const [ec, rsa] = await Promise.all([makeCertificate(), makeCertificate({ key: 'RSA' })]);
+    const decidedFor = (keyPem: string, nodeSupportsEcKeys: boolean) =>
+      decided({ key: new Secret(keyPem) }, { nodeSupportsEcKeys });
+    expect(decidedFor(ec.keyPem, false)).toMatchObject({ reason: 'FEATURE_MISSING' });
+    expect(decidedFor(ec.keyPem, true).kind).toBe('CONFIGURE');
+    expect(decidedFor(rsa.keyPem, false).kind).toBe('CONFIGURE');
   });
 
   test('an invalid key fails the run', () => {

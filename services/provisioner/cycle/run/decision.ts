@@ -1,8 +1,11 @@
 // Pure functions that decide a run's next action from the helper's reply.
 
 import type { ManagedSettings } from '../../../../shared/agent/state/managed-settings.js';
+import { ignoreErrors } from '../../../../shared/errors.js';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { clip } from '../../../../shared/text.js';
+import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.js';
+import { parseSuppliedKey } from '../../../../shared/trust/key-transfer.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import type { ServerTokenClaims } from '../../../../shared/trust/server-token.js';
 import { TrustError } from '../../../../shared/trust/trust-error.js';
@@ -46,7 +49,7 @@ export interface DecisionContext extends CredentialsContext, UpgradeContext, Nod
 export interface Credentials {
   /** Claims for the server token; undefined if no token is issued. */
   readonly server: { readonly claims: ServerTokenClaims; readonly expiryRule: ExpiryRule } | undefined;
-  /** The helper's key, if it returned one. */
+  /** The key that the profile or the helper supplies, if any. */
   readonly key: EncryptedKey | undefined;
 }
 
@@ -179,6 +182,8 @@ function missingFeature(reply: HelperReply, node: NodeSupport): string | undefin
     return 'a certificate was requested for the node, but its agent does not support issued certificates; upgrade the agent';
   if (reply.issueCertificate?.named && node.nodeSupportsNamedCertificates === false)
     return "the node's agent does not support a list of certificates, other file names, combined files or RSA keys; upgrade the agent to 0.4.0 or later";
+  if (node.nodeSupportsEcKeys === false && hasEcKey(reply))
+    return `${nameOfKey(reply)} is an EC key, but the node's agent accepts only RSA keys; upgrade the agent to 0.7.0 or later`;
   if (reply.secrets && node.nodeSupportsSecrets === false) return secretsUnsupported;
   if (reply.secrets && node.nodeIsEnrolled === false)
     return 'the profile uses secrets, which go only to enrolled nodes; turn node_keys on, or give the node an agent that has a node key';
@@ -213,26 +218,36 @@ export function decideCredentials(
     server = result;
   }
   if (reply.key === undefined) return { server, key: undefined };
-  if (context.encryptKey === undefined) {
-    const why = features.jwt
-      ? 'the node sent no public key to encrypt it with'
-      : 'it cannot be encrypted unless features.jwt is on';
-    return {
-      kind: 'FAILED',
-      reason: 'KEY_INVALID',
-      message: `the helper returned a private key, but ${why}`,
-    };
-  }
+  const invalid = (why: string): CredentialsRefusal => ({
+    kind: 'FAILED',
+    reason: 'KEY_INVALID',
+    message: `${nameOfKey(reply)} cannot be used: ${why}`,
+  });
+  if (context.encryptKey === undefined)
+    return invalid(
+      features.jwt
+        ? 'the node sent no public key to encrypt it with'
+        : 'it cannot be encrypted unless features.jwt is on',
+    );
   try {
+    const certificate = tryParseCertificate(reply.certificate);
+    if (certificate !== undefined && !certificate.checkPrivateKey(parseSuppliedKey(reply.key)))
+      return invalid('the key does not match the certificate, which must be the first one in its chain');
     return { server, key: context.encryptKey(reply.key) };
   } catch (error) {
     if (!(error instanceof TrustError)) throw error;
-    return {
-      kind: 'FAILED',
-      reason: 'KEY_INVALID',
-      message: `the helper's key cannot be used: ${error.message}`,
-    };
+    return invalid(error.message);
   }
+}
+
+/** A renewal's reply does not say whether it came from a profile. */
+function nameOfKey({ profile }: HelperReply): string {
+  return profile ? `supplied_certificate.key of the profile ${profile.name}` : 'the supplied key';
+}
+
+/** {@link decideCredentials} reports a key that cannot be parsed. */
+function hasEcKey({ key }: HelperReply): boolean {
+  return key !== undefined && ignoreErrors(() => parseSuppliedKey(key))?.asymmetricKeyType === 'ec';
 }
 
 export type UpgradeDecision =

@@ -70,6 +70,7 @@ describe('a successful run', () => {
         nodeSupportsCertificates: false,
         nodeSupportsNamedCertificates: false,
         nodeSupportsSecrets: false,
+        nodeSupportsEcKeys: false,
         nodeIsManaged: false,
         nodeArchitecture: null,
         nodeIsEnrolled: false,

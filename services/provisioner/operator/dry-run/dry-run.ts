@@ -151,6 +151,7 @@ async function inputOf({ inputs, storedInput }: DryRunOptions, identity: Identit
       nodeSupportsCertificates: last.nodeSupportsCertificates,
       nodeSupportsNamedCertificates: last.nodeSupportsNamedCertificates,
       nodeSupportsSecrets: last.nodeSupportsSecrets,
+      nodeSupportsEcKeys: last.nodeSupportsEcKeys,
       nodeIsManaged: last.nodeIsManaged,
       nodeArchitecture: last.nodeArchitecture,
       nodeIsEnrolled: last.nodeIsEnrolled,

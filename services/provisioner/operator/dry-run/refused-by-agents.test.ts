@@ -42,7 +42,7 @@ test.each([
   expect(refusalOf(reply, { provisioningByDefault })?.reason).toBe(reason);
 });
 
-test("requires a certificate to match the helper's key or the node's CSR", async () => {
+test("requires a certificate without a supplied key to match the node's CSR", async () => {
   const [own, other] = await Promise.all([makeCertificate(), makeCertificate()]);
   const csrPublicKey = createPublicKey(own.keyPem).export({ type: 'spki', format: 'pem' }).toString();
   const node = { hasCsr: true, csrPublicKey };
@@ -50,7 +50,6 @@ test("requires a certificate to match the helper's key or the node's CSR", async
   expect(refusalOf({ certificate: own.certificatePem, key: own.keyPem })).toBeUndefined();
   for (const refusal of [
     refusalOf({ certificate: other.certificatePem }, node),
-    refusalOf({ certificate: other.certificatePem, key: own.keyPem }),
     refusalOf({ certificate: own.certificatePem }),
   ]) {
     expect(refusal?.reason).toBe('KEY_CHANGED');

@@ -3,7 +3,6 @@
 
 import { createPublicKey } from 'node:crypto';
 import { checkConfiguration } from '../../../../shared/agent/core/arguments.js';
-import { matchesPrivateKey } from '../../../../shared/agent/state/keys.js';
 import { enablesProvisioning, provisionKey } from '../../../../shared/agent/state/settings.js';
 import { clip } from '../../../../shared/text.js';
 import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.js';
@@ -79,11 +78,8 @@ export function refusedByAgents(
 
 function certificateProblems({ certificate: pem, key }: HelperReply, node: AgentContext): string[] {
   const certificate = pem === '' ? undefined : tryParseCertificate(pem);
-  if (certificate === undefined) return [];
-  if (key !== undefined)
-    return matchesPrivateKey(certificate, key.reveal())
-      ? []
-      : ['certificate: does not match key; agents reject this'];
+  // The decision has already compared a supplied key with the certificate.
+  if (certificate === undefined || key !== undefined) return [];
   if (!node.hasCsr) return ['certificate: has no private key; return key too, or turn on features.pki'];
   try {
     if (

@@ -181,6 +181,7 @@ test('returns the last input, with the confirmation as `previous`', async () => 
     nodeArchitecture: null,
     nodeSupportsNamedCertificates: false,
     nodeSupportsSecrets: false,
+    nodeSupportsEcKeys: false,
     previous: { at: 5, runId: 'a', requested: true },
   });
 });

@@ -42,6 +42,7 @@ const schema = z.object({
   nodeSupportsCertificates: z.boolean().optional(),
   nodeSupportsNamedCertificates: z.boolean().default(false),
   nodeSupportsSecrets: z.boolean().default(false),
+  nodeSupportsEcKeys: z.boolean().default(false),
   nodeChecksReconnect: z.boolean().optional(),
   nodeKeepsIdentity: z.boolean().optional(),
   nodeIsManaged: z.boolean().default(false),

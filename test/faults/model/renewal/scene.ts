@@ -178,6 +178,7 @@ function asReleased<T extends object>(message: T): T {
     'reconnectCheck',
     'attributeResets',
     'keepsIdentity',
+    'ecKeys',
   ])
     Reflect.deleteProperty(copy, field);
   return copy;

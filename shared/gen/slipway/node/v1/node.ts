@@ -240,7 +240,11 @@ export interface Features {
     | boolean
     | undefined;
   /** True if the agent implements SecretUse.values. */
-  secretValues?: boolean | undefined;
+  secretValues?:
+    | boolean
+    | undefined;
+  /** True if the agent accepts an EC key in ConfigureRequest.key_pem. */
+  ecKeys?: boolean | undefined;
 }
 
 /** The request for GetJwt. */
@@ -417,8 +421,8 @@ export interface ConfigureRequest {
    */
   configurationJson: string;
   /**
-   * An RSA private key (PKCS#1) as legacy encrypted PEM with AES-256-CBC. The passphrase is the raw X25519
-   * shared secret of the two keys below. Empty if there is no key.
+   * A private key as legacy encrypted PEM with AES-256-CBC: RSA in PKCS#1 or, with Features.ec_keys, EC in SEC1.
+   * The passphrase is the raw X25519 shared secret of the two keys below. Empty if there is no key.
    */
   keyPem: string;
   /** The node's certificate in PEM format. Empty if there is none. */
@@ -946,6 +950,7 @@ function createBaseFeatures(): Features {
     attributeResets: undefined,
     keepsIdentity: undefined,
     secretValues: undefined,
+    ecKeys: undefined,
   };
 }
 
@@ -1007,6 +1012,9 @@ export const Features: MessageFns<Features> = {
     }
     if (message.secretValues !== undefined) {
       writer.uint32(152).bool(message.secretValues);
+    }
+    if (message.ecKeys !== undefined) {
+      writer.uint32(160).bool(message.ecKeys);
     }
     return writer;
   },
@@ -1176,6 +1184,14 @@ export const Features: MessageFns<Features> = {
             message.secretValues = reader.bool();
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.ecKeys = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1212,6 +1228,7 @@ export const Features: MessageFns<Features> = {
     message.attributeResets = object.attributeResets ?? undefined;
     message.keepsIdentity = object.keepsIdentity ?? undefined;
     message.secretValues = object.secretValues ?? undefined;
+    message.ecKeys = object.ecKeys ?? undefined;
     return message;
   },
 };
