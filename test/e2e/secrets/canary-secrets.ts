@@ -121,11 +121,14 @@ export class CanarySecrets {
     this.#addKey("the helper's key for a node", key);
     const pkcs1 = String(key.export({ type: 'pkcs1', format: 'pem' }));
     this.#addPem("the helper's key for a node, in PEM", pkcs1);
-    const ed25519 = String(
-      generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }),
+    const pss = String(
+      generateKeyPairSync('rsa-pss', { modulusLength: 2048 }).privateKey.export({
+        type: 'pkcs8',
+        format: 'pem',
+      }),
     );
     this.#addPem("the helper's key for a node, in PKCS#8", pkcs8);
-    this.#addPem("the helper's key of the wrong kind, in PEM", ed25519);
+    this.#addPem("the helper's key of the wrong kind, in PEM", pss);
     const other = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
     this.#addKey("the helper's key that matches no certificate", other);
     const answers: Readonly<
@@ -138,7 +141,7 @@ export class CanarySecrets {
       'node-00005': { out: `${setting.text} ${truncated}`, reason: 'HELPER_INVALID' },
       'node-00006': { out: { configuration: [setting.text] }, reason: 'HELPER_INVALID' },
       'node-00007': { out: { ...good, key: { pem: pkcs1 } }, reason: 'HELPER_INVALID' },
-      'node-00008': { out: { ...good, key: ed25519 }, reason: 'KEY_INVALID' },
+      'node-00008': { out: { ...good, key: pss }, reason: 'KEY_INVALID' },
       'node-00009': { out: { ...good, key: broken.text }, reason: 'KEY_INVALID' },
       'node-00010': { out: { ...good, key: pemAround(broken.text) }, reason: 'KEY_INVALID' },
       'node-00011': {
