@@ -1,4 +1,4 @@
-// Saves the operator's context for a new site.
+// Saves the context with which commands connect to a new site.
 
 import { basename } from 'node:path';
 import {

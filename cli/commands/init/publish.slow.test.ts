@@ -33,7 +33,7 @@ test.each(runtimes)(
           ? /^warning: could not check the revocations .*\n(?:warning: cannot check whether .*\n){2}$/
           : /^$/;
       expect({ code, err }).toEqual({ code: 0, err: expect.stringMatching(warnings) });
-      expect(out).toContain(`slipway apply ${siteFile(site, 'profiles.yaml')}`);
+      expect(out.includes('\n  slipway apply\n')).toBe(more.includes('--publish'));
       const { publish, profiles, secrets_dir: secrets, node_discovery: discovery } = settingsOf(site);
       expect([publish, profiles, secrets]).toEqual([true, undefined, siteFile(site, 'secrets')]);
       expect(discovery).toEqual(['192.0.2.1:7410']);
@@ -58,7 +58,10 @@ test.each(runtimes)(
     const root = flags.length > 0 ? '/etc/slipway/provisioner' : site;
     writeProfiles(site, join(root, 'vault/out'));
     for (const more of [['--publish'], []]) {
-      expect((await init(site, '--force', ...more)).code).toBe(0);
+      const { code, out } = await init(site, '--force', ...more);
+      expect(code).toBe(0);
+      // Only the switch needs the site's own file to be published.
+      expect(out.includes(` ${siteFile(site, 'profiles.yaml')}\n`)).toBe(more.length > 0);
       expect(settingsOf(site)).toMatchObject({ publish: true, secrets_dir: siteFile(site, 'vault/out') });
       // From now on, only the setting counts.
       writeProfiles(site, 'other');
@@ -79,13 +82,17 @@ test("a site does not switch if its secrets are beside the site's keys", async (
 });
 
 test.each([
-  { flags: ['--publish'], uris: adminUris },
-  { flags: [], uris: operatorUri },
-])("each way to renew the operator's certificate keeps $uris", async ({ flags, uris }) => {
+  { flags: ['--publish'], later: [], name: 'site-admin', uris: adminUris },
+  // Earlier releases gave every site's admin this name.
+  { flags: [], later: ['--publish'], name: 'operator', uris: adminUris },
+  { flags: [], later: [], name: 'operator', uris: operatorUri },
+])("each way to renew the site's own certificate keeps $name and $uris", async (expected) => {
+  const { flags, later, name, uris } = expected;
   const site = testFolder();
   await init(site, ...flags);
+  if (later.length > 0) await init(site, '--force', ...later);
   // The setting alone grants no role.
-  if (flags.length === 0) appendFileSync(join(site, 'provisioner.yaml'), 'publish: true\n');
+  if (uris === operatorUri) appendFileSync(join(site, 'provisioner.yaml'), 'publish: true\n');
   const now = new Date(Date.now() + 4 * 365 * 86_400_000);
   for (const renew of [
     () => init(site, '--force'),
@@ -96,7 +103,7 @@ test.each([
     const old = operatorOf(site);
     await renew();
     expect(operatorOf(site).serialNumber).not.toBe(old.serialNumber);
-    expect(operatorOf(site).subjectAltName).toBe(uris);
+    expect(operatorOf(site)).toMatchObject({ subject: `CN=${name}`, subjectAltName: uris });
   }
 });
 

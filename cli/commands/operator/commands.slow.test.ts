@@ -18,13 +18,13 @@ import { freePorts } from '../../demo/launch/ports.js';
 import { mounts, siteFile } from '../../site/layout.js';
 
 /** Creates a site whose services are not running. */
-async function newSite() {
+async function newSite(...flags: string[]) {
   const home = testFolder();
   const [site, file] = [join(home, 'site'), join(home, 'access.json')];
   const env = { HOME: home, SLIPWAY_PROVISIONER: `127.0.0.1:${(await freePorts(['api'])).api}` };
   const run = (...argv: string[]) => slipway(argv, { env });
-  await run('init', site, '--host', 'site.example.invalid');
-  const add = (...flags: string[]) => run('operator', 'add', 'ops-2', '--output', file, ...flags);
+  await run('init', site, '--host', 'site.example.invalid', ...flags);
+  const add = (...more: string[]) => run('operator', 'add', 'ops-2', '--output', file, ...more);
   const list = async (now = new Date()): Promise<string[]> =>
     JSON.parse((await slipway(['operator', 'list', '--json'], { env, now })).out).operators.map(
       ({ name, role, state }: Record<string, string>) => `${name} ${role} ${state}`,
@@ -244,4 +244,23 @@ it("issues an admin only on request, and renews the role of a name's latest cert
     readFileSync(settings, 'utf8').replace('tls:\n', 'tls:\n  roles: {operator: URI:own}\n'),
   );
   expect((await add('--admin')).err).toContain('add "URI:slipway:role:admin" to tls.roles.admin');
+});
+
+it("keeps a colleague named admin apart from the site's own admin", async () => {
+  const { file, run, list } = await newSite('--production');
+  expect((await run('operator', 'add', 'admin', '--output', file)).code).toBe(0);
+  await run('operator', 'revoke', 'admin');
+  expect(await list()).toEqual(['admin operator revoked', 'site-admin admin valid', 'viewer viewer valid']);
+});
+
+it("revokes the site's admin by its former name, unless a certificate has that name", async () => {
+  const [plain, taken] = await Promise.all([newSite('--production'), newSite('--production')]);
+  await taken.run('operator', 'add', 'operator', '--output', taken.file);
+  for (const { run } of [plain, taken]) await run('operator', 'revoke', 'operator', '--yes');
+  expect(await plain.list()).toContain('site-admin admin revoked');
+  expect(await taken.list()).toEqual([
+    'operator operator revoked',
+    'site-admin admin valid',
+    'viewer viewer valid',
+  ]);
 });

@@ -5,6 +5,7 @@ import { status } from '@grpc/grpc-js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
+import { siteAdminName } from '../../../shared/tls/site-admin.js';
 import { sha256Pattern } from '../../../shared/trust/stored-revocations.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { parseAccessFile } from '../../connection/access-file.js';
@@ -43,6 +44,9 @@ export async function select(who: string, sources: Sources, terminal: Terminal):
   }
   const named = known.filter(({ name, callerName }) => who !== '' && (name === who || callerName === who));
   if (named.length > 0) return selectionOf(who, named, true);
+  // Scripts know a new site's admin by the name that earlier releases gave it, which its files still have.
+  if (who === 'operator' && known.some(({ name }) => name === siteAdminName))
+    return await select(siteAdminName, sources, terminal);
   if (who !== '-' && !existsSync(who)) throw unknownName(who, sources);
   const text = await readText(who, 'a certificate', terminal);
   const chain = ignoreErrors(() => parseCertificates(parseAccessFile(text)?.cert ?? text)) ?? [];

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
 import { issuedDirectory } from '../../../shared/tls/issued-directory.js';
 import { type PersonRole, type Role, roleUris } from '../../../shared/tls/roles.js';
+import { siteAdminName } from '../../../shared/tls/site-admin.js';
 import { keySha256 } from '../../../shared/trust/ca-pin.js';
 import {
   type IssuedCertificate,
@@ -23,6 +24,7 @@ import {
   namesOf,
   pathsOf,
   readIfExists,
+  subjectOf,
 } from './inspect.js';
 import { lifetimeDays, validity } from './lifetimes.js';
 import { isUnchecked, type RevocationLookup } from './revocation-lookup.js';
@@ -35,7 +37,7 @@ export interface DevelopmentOptions {
   readonly hosts: readonly string[];
   /** The roles of additional client certificates, by name. */
   readonly clients?: ReadonlyMap<string, PersonRole>;
-  /** Issues the certificate `operator` for an admin. Without it, a renewed certificate keeps its role unless it is revoked. */
+  /** Issues operator.pem for an admin. Without it, a renewed certificate keeps its role unless it is revoked. */
   readonly grantsAdmin?: boolean;
   /** Renews existing certificates. The CA is always kept. */
   readonly force: boolean;
@@ -68,7 +70,10 @@ export const members = [
 ] as const;
 
 interface Member {
+  /** Base name of the files. */
   readonly name: string;
+  /** Defaults to `name`. */
+  readonly commonName?: string;
   readonly isService: boolean;
   readonly role: Role | 'discovery';
 }
@@ -145,12 +150,23 @@ export async function makeDevelopmentCertificates(
 }
 
 async function wantedMembers({ directory, clients, grantsAdmin }: DevelopmentOptions): Promise<Member[]> {
-  const isAdmin = grantsAdmin || (await isAdminCertificate(directory, 'operator'));
+  const holder = await ownHolder(directory, grantsAdmin === true);
   const standard = members.map(
-    (member): Member => ({ ...member, role: member.name === 'operator' && isAdmin ? 'admin' : member.name }),
+    (member): Member => ({ ...member, role: member.name, ...(member.name === 'operator' ? holder : {}) }),
   );
   const additional = [...(clients ?? [])].map(([name, role]): Member => ({ name, isService: false, role }));
   return [...standard, ...additional];
+}
+
+/** Returns the name and the role for operator.pem. A replacement keeps the name, because events and tokens refer to it. */
+async function ownHolder(
+  directory: string,
+  grantsAdmin: boolean,
+): Promise<{ commonName: string; role: PersonRole }> {
+  const subject = await subjectOf(directory, 'operator');
+  const isSiteAdmin = subject === undefined ? grantsAdmin : subject === `CN=${siteAdminName}`;
+  const isAdmin = grantsAdmin || (await isAdminCertificate(directory, 'operator'));
+  return { commonName: isSiteAdmin ? siteAdminName : 'operator', role: isAdmin ? 'admin' : 'operator' };
 }
 
 /** Returns true if a valid certificate stays as it is. */
@@ -217,12 +233,12 @@ export async function createSiteAuthority({
 }
 
 function certificateRequest(
-  { name, isService, role }: Member,
+  { name, commonName = name, isService, role }: Member,
   issuer: IssuedCertificate,
   { hosts, days = isService ? lifetimeDays.service : lifetimeDays.client, now }: DevelopmentOptions,
 ): NewCertificate {
   const wanted = {
-    commonName: name,
+    commonName,
     ...validity(now, days, new X509Certificate(issuer.certificatePem)),
     uris: roleUris(role),
   };

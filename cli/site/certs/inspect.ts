@@ -125,6 +125,11 @@ export async function isAdminCertificate(directory: string, name: string): Promi
   return certificate !== undefined && personRoleOf(certificate) === 'admin';
 }
 
+/** Returns the subject of an existing certificate, such as `CN=viewer`, even if it has expired. */
+export async function subjectOf(directory: string, name: string): Promise<string | undefined> {
+  return tryParseCertificate((await readIfExists(pathsOf(directory, name).certificate)) ?? '')?.subject;
+}
+
 /** Returns the widest role that the default patterns grant. */
 function personRoleOf(certificate: X509Certificate): PersonRole | undefined {
   const names = ignoreErrors(() => readCertificate(certificate.raw).names) ?? [];

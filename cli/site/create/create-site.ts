@@ -45,7 +45,7 @@ export interface SiteOptions extends PresetOptions {
   readonly host: Host;
   /** Writes an existing site again. It keeps its keys, its profiles and the settings that `init` does not write. */
   readonly force: boolean;
-  /** Switches the site to published profiles, and makes its operator an admin. A site that publishes does not need it. */
+  /** Switches the site to published profiles, and gives certs/operator.pem the admin role. A site that publishes does not need it. */
   readonly publish: boolean;
   readonly runtime: Runtime;
   /** True if a rootless engine runs the site's containers. */
