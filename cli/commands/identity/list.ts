@@ -117,7 +117,7 @@ export async function pending(options: IdentityOptions, terminal: Terminal): Pro
   } else {
     terminal.out(`${pendingLines(response.machines, viewOf(terminal)).join('\n')}\n`);
     terminal.err(
-      'Compare the node key with "slipway agent status" on the machine, then run: slipway identity approve NAME FINGERPRINT\n',
+      'Compare the node key with "slipway agent status" on the machine, then run:\n  slipway identity approve NAME FINGERPRINT\n',
     );
   }
 }

@@ -27,7 +27,7 @@ import { undoCommand, undoLines } from '../../rollout/report.js';
 const columns: readonly Column[] = [
   { title: 'ID', noTruncate: true },
   { title: 'TITLE', wrapsTo: 20 },
-  { title: 'BY', wrapsTo: 8 },
+  { title: 'BY', noTruncate: true },
   { title: 'AGE', noTruncate: true },
   { title: 'NODES', noTruncate: true, alignRight: true },
   { title: 'RESULT', noTruncate: true },

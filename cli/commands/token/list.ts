@@ -44,7 +44,7 @@ export function addListCommand(token: Command, terminal: Terminal): void {
         );
       } else {
         terminal.out(`${tokenLines(tokens, viewOf(terminal)).join('\n')}\n`);
-        terminal.err("Tokens that were signed with the site's files appear only once they are revoked.\n");
+        terminal.err("Tokens signed with the site's files appear only once they are revoked.\n");
       }
     },
   );

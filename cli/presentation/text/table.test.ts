@@ -1,7 +1,8 @@
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { plainView } from '../../../test/support/views.js';
 import { formatFields } from './fields.js';
-import { table } from './table.js';
+import { type Column, table } from './table.js';
 import { nonBreakingSpace, wrap } from './wrap.js';
 
 const columns = [
@@ -27,7 +28,48 @@ describe('a table', () => {
   test('is truncated to the terminal width, except for noTruncate columns', () => {
     const lines = table(columns, rows, { ...plainView, columns: 30 });
     expect(lines[1]).toBe('a.example.net   7  a message…');
-    expect(table(columns, rows, { ...plainView, columns: 5 })[1]).toBe('a.example.net   7  a messa…');
+    expect(table(columns, rows, { ...plainView, columns: 28 })[1]).toBe('a.example.net   7  a…');
+  });
+
+  test('moves the widest column below each row if truncation is not enough', () => {
+    const keyed = [{ title: 'NAME' }, { title: 'KEY' }, { title: 'STATE' }];
+    const cells = [
+      ['a.example.net', '0123456789abcdef', 'valid'],
+      ['b.example.net', '', 'revoked'],
+    ];
+    expect(table(keyed, cells, { ...plainView, columns: 30 })).toEqual([
+      'NAME           STATE',
+      'a.example.net  valid\n  KEY  0123456789abcdef',
+      'b.example.net  revoked',
+    ]);
+  });
+
+  test('fits any columns into the terminal, and truncates no word', () => {
+    const kinds = [{}, { noTruncate: true }, { alignRight: true }, { optional: true }] as const;
+    const word = fc.stringMatching(/^[a-z0-9.:-]{1,64}$/, { size: 'medium' });
+    const cell = fc.array(word, { maxLength: 3 }).map((words) => words.join(' '));
+    const column = fc.record({ kind: fc.constantFrom(...kinds), cells: fc.tuple(cell, cell) });
+    const property = fc.property(word, fc.array(column, { maxLength: 9 }), (name, generated) => {
+      const all: Column[] = [
+        { title: 'NAME' },
+        ...generated.map(({ kind }) => ({ title: 'TITLE', ...kind })),
+      ];
+      const given = ([0, 1] as const).map((row) => [name, ...generated.map(({ cells }) => cells[row])]);
+      const [header = '', ...shown] = table(all, given, { ...plainView, columns: 80 });
+      const lines = [header, ...shown].flatMap((each) => each.split('\n'));
+      expect(lines.filter(({ length }) => length > 80)).toEqual([]);
+      for (const [row, cells] of given.entries()) {
+        const printed: string[] = shown[row]?.match(/[a-z0-9.:-]+/g) ?? [];
+        const words = cells.map((each) => each.split(' ').filter(Boolean));
+        const needed = words.flatMap((each, index) => {
+          if (all[index]?.optional) return [];
+          return all[index]?.noTruncate ? each : each.slice(0, 1);
+        });
+        expect(printed.filter((each) => !words.flat().includes(each))).toEqual([]);
+        expect(needed.filter((each) => !printed.includes(each))).toEqual([]);
+      }
+    });
+    fc.assert(property, { seed: 1 });
   });
 
   test('drops an optional column that does not fit', () => {

@@ -41,3 +41,9 @@ export function indented(text: string, margin: number, columns: number | undefin
 export function truncate(text: string, width: number): string {
   return text.length <= width ? text : `${text.slice(0, Math.max(width - 1, 0)).trimEnd()}…`;
 }
+
+/** Like {@link truncate}, but drops only whole words. */
+export function truncateWords(text: string, width: number): string {
+  if (text.length <= width) return text;
+  return `${text.slice(0, Math.max(text.lastIndexOf(' ', width - 1), 0)).trimEnd()}…`;
+}
