@@ -128,7 +128,7 @@ describe('the context of slipway init', () => {
     const { HOME, run, target } = home();
     const init = (parent: string, ...flags: string[]) =>
       run('init', join(HOME, parent, 'site'), '--host', '::1', ...flags);
-    expect((await init('one')).out).toContain('the context site, which is selected');
+    expect((await init('one')).out).toMatch(/with\sthe\scontext\ssite\./);
     expect((await init('two')).out).toContain('slipway context use site-2\n');
     expect((await init('two', '--force')).out).toContain('slipway context use site-2\n');
     expect((await init('three', '--context', 'lab')).out).toContain('slipway context use lab\n');

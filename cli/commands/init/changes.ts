@@ -2,13 +2,14 @@
 
 import { basename, resolve } from 'node:path';
 import { misplacedContent } from '../../../shared/config/misplaced.js';
-import { joinWords } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
+import { indented } from '../../presentation/text/wrap.js';
 import type { CreatedSite } from '../../site/create/create-site.js';
 import { sitePaths } from '../../site/file-table.js';
 import { secretsReminder } from '../../site/kubernetes/reminder.js';
 import { siteFile } from '../../site/layout.js';
 import type { Runtime } from '../../site/runtime/runtime.js';
+import { command, lineWidth, prose, step } from './paragraphs.js';
 
 const maxValueLength = 200;
 const hidden = '(not shown)';
@@ -19,32 +20,35 @@ export function describeChanges(site: string, created: CreatedSite, runtime: Run
   const lines = settings.flatMap(({ path, changes }) => {
     if (changes === undefined)
       return [
-        `${path} was missing or empty, and has only the settings of init. Add your own again, such as join rules.`,
+        prose(
+          `${path} was missing or empty, and has only the settings of init. Add your own again, such as join rules.`,
+        ),
       ];
     if (changes.length === 0) return [];
-    const rows = changes.map(
-      ({ setting, before, after }) =>
-        `  ${setting}: ${formatValue(setting, before)} -> ${formatValue(setting, after)}`,
-    );
-    return [`Changed in ${path}:`, ...rows];
+    const rows = changes.flatMap(({ setting, before, after }) => {
+      const row = `${setting}: ${formatValue(setting, before)} -> ${formatValue(setting, after)}`;
+      return indented(printable(row), 2, lineWidth);
+    });
+    return [prose(`Changed in ${path}:`), ...rows];
   });
   if (lines.length === 0) lines.push('No setting was reset.');
   else if (settings.some(({ changes }) => changes?.length))
     lines.push('All other settings in the existing files were kept.');
+  const notes: string[] = [];
   if (created.newDigestKey !== undefined)
-    lines.push(
+    notes.push(
       `Created a new key in ${created.newDigestKey}. If the site had another, put that back, because the stored secrets need it. Otherwise, plans list each node as unknown until its next update.`,
     );
-  for (const path of preset.removedFiles) lines.push(`Removed ${path}`);
-  for (const copy of copies) lines.push(`Kept the old version as ${copy}`);
-  if (runtime === 'kubernetes') lines.push(...secretsReminder(site));
-  if (runtime !== 'systemd') lines.push('Restart the services.');
+  for (const path of preset.removedFiles) notes.push(`Removed ${path}`);
+  for (const copy of copies) notes.push(`Kept the old version as ${copy}`);
+  if (runtime === 'kubernetes') notes.push(...secretsReminder(site));
+  if (runtime !== 'systemd') notes.push('Restart the services.');
   if (preset.recommended.some(({ setting }) => setting === 'empty_store'))
-    lines.push(
+    notes.push(
       'If no machine has enrolled with a node key yet, the store counts as new, and "slipway status" has the next step.',
     );
-  lines.push(...revocationSteps(site, copies, preset.removedFiles));
-  return `\n${lines.map(printable).join('\n')}\n`;
+  lines.push(...notes.map(prose), ...revocationSteps(site, copies, preset.removedFiles));
+  return `\n${lines.join('\n')}\n`;
 }
 
 function revocationSteps(site: string, copies: readonly string[], removed: readonly string[]): string[] {
@@ -54,9 +58,10 @@ function revocationSteps(site: string, copies: readonly string[], removed: reado
   const list = siteFile(site, sitePaths.revokedTokens);
   return [
     '',
-    'The unlimited token stays valid, as does each earlier one. Revoke it once no image or user data needs it:',
-    '',
-    `  ${joinWords(['slipway', 'token', 'revoke', resolve(copy), '--revoked-tokens', list])}`,
+    step(
+      'The unlimited token stays valid, as does each earlier one. Revoke it once no image or user data needs it:',
+      command('slipway', 'token', 'revoke', resolve(copy), '--revoked-tokens', list),
+    ),
   ];
 }
 

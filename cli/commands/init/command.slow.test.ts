@@ -19,6 +19,7 @@ import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
 import { dialRefusal, parseCidr } from '../../../shared/net/dial-policy.js';
 import { certificateSha256 } from '../../../shared/trust/report-envelope.js';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { freePorts } from '../../demo/launch/ports.js';
 
 function newDirectory(): string {
   return join(testFolder(), `Ann's "new" $site`);
@@ -317,5 +318,46 @@ describe('slipway init on an existing site', () => {
     const result = await slipway(['init', directory, '--host', '127.0.0.1', '--compose', '--force']);
     expect(result).toMatchObject({ code: 1, err: expect.stringContaining('slipway restore') });
     expect(snapshot(directory)).toEqual(before);
+  });
+});
+
+describe('the output of slipway init', () => {
+  const modes = [[], ['--publish'], ['--production'], ['--production', '--compose'], ['--kubernetes']];
+  const cases = modes.flatMap((mode) => [
+    { flags: ['--host', '127.0.0.1', ...mode] },
+    { flags: ['--host', 'site.example.net', ...mode] },
+  ]);
+  cases.push({ flags: ['--host', 'site.example.net', '--no-context'] });
+
+  test.each(cases)('fits in 80 columns with $flags', async ({ flags }) => {
+    const HOME = testFolder();
+    const { provisioner } = await freePorts(['provisioner']);
+    const env = { HOME, SLIPWAY_PROVISIONER: `127.0.0.1:${provisioner}` };
+    for (const more of [[], ['--force', '--production']]) {
+      const { code, out } = await slipway(['init', join(HOME, 'site'), ...flags, ...more], { env });
+      expect(code).toBe(0);
+      const isOneWord = (line: string) => /^ *(export )?\S+( \\)?$/.test(line);
+      expect(out.split('\n').filter((line) => line.length > 80 && !isOneWord(line))).toEqual([]);
+    }
+  });
+
+  test.each([
+    { flags: [], holder: 'operator', profiles: '/site/profiles.yaml' },
+    { flags: ['--production'], holder: 'admin', profiles: ' ./profiles.yaml' },
+    { flags: ['--production', '--compose'], holder: 'admin', profiles: ' provisioner/profiles.yaml' },
+  ])('names the $holder and the profiles with $flags', async ({ flags, holder, profiles }) => {
+    const { out } = await slipway(['init', join(testFolder(), 'site'), '--host', '192.0.2.1', ...flags]);
+    const text = out.replaceAll('\n', ' ');
+    expect(text).toContain(`as the site's ${holder}`);
+    expect(text).toContain(profiles);
+  });
+
+  test('keeps a site under rootless Docker running, as the user who can read its files', async () => {
+    const site = testFolder();
+    const env = { _SLIPWAY_ENGINE: 'docker:rootless' };
+    const { out } = await slipway(['init', site, '--host', '192.0.2.1', '--compose'], { env });
+    expect(out).toMatch(/ {2}loginctl enable-linger\n.* {2}docker compose up -d\n/s);
+    const { services } = parse(readFileSync(join(site, 'docker-compose.yml'), 'utf8'));
+    expect([services.discovery.user, services.provisioner.user]).toEqual(['0:0', '0:0']);
   });
 });

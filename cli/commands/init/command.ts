@@ -1,7 +1,7 @@
 // The `slipway init` command.
 
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { contextNameRule, isContextName } from '../../../client/contexts.js';
 import { loadLmdb } from '../../../services/provisioner/offline/lmdb.js';
@@ -11,9 +11,10 @@ import { printable } from '../../../shared/telemetry/printable.js';
 import { UsageError } from '../../command-error.js';
 import { withIdentities } from '../../connection/connect.js';
 import { storeOf } from '../../site/backup/site-store.js';
+import { isAdminCertificate } from '../../site/certs/inspect.js';
 import { contextOf, operatorContext, type SiteContext, saveSiteContext } from '../../site/context.js';
 import { createSite } from '../../site/create/create-site.js';
-import { sitePaths } from '../../site/file-table.js';
+import { siteDirectories, sitePaths } from '../../site/file-table.js';
 import { type Host, parseHost } from '../../site/hosts.js';
 import { isOnKubernetes, isSite, layoutOf, siteFile } from '../../site/layout.js';
 import { siteNetwork } from '../../site/network.js';
@@ -42,10 +43,13 @@ const notes = `
 --production writes the recommended settings: published profiles, required node keys, and the guards against a lost store
 and a forgotten backup. The site has no unlimited token and no helper. With --force, it converts an existing site.
 
+The admin of a new site that publishes is named site-admin, and has the certificate certs/operator.pem. In any other new
+site, that file has the operator role and the name operator. A renewal keeps the name.
+
 --force resets the settings that init writes, lists each change, and keeps all other settings. It also keeps site, data_dir
 and the production settings. It renews the certificates, and the unlimited token and the starter helper if the site has
 them. It keeps the CAs, the signing key and the provisioning secret, so tokens that were issued earlier stay valid, and also
-profiles.yaml and the operator's admin role. Each edited file is first copied to DIR/replaced. With --publish, it switches
+profiles.yaml and the admin's role. Each edited file is first copied to DIR/replaced. With --publish, it switches
 an existing site to published profiles.
 `;
 
@@ -63,14 +67,14 @@ export function defineInit(init: Command, terminal: Terminal): void {
     )
     .option(
       '--name <NAME>',
-      'name of the site, which cannot change later (default: "default")',
+      'name of the site, which prompts show and which cannot change later (default: "default")',
       parseSiteName,
     )
     .option('--force', 'write an existing site again')
     .addOption(assumeOption())
     .option(
       '--publish',
-      'take the profiles from "slipway apply" instead of files, and make the operator an admin',
+      'take the profiles from "slipway apply" instead of files, and give the site an admin',
     )
     .option(
       '--systemd',
@@ -89,7 +93,7 @@ export function defineInit(init: Command, terminal: Terminal): void {
     )
     .option(
       '--context <NAME>',
-      "name of the operator's context (default: the site's name, or the name of DIR)",
+      "name of the saved context (default: the site's name, or the name of DIR); a number is added if another site has it",
       parseContextName,
     )
     .option('--no-context', 'do not save a context')
@@ -132,8 +136,10 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
     await installSite(site, runtime, terminal, { engine });
     let isClosed = created.isNew && options.production === true;
     if (isClosed && runtime === 'systemd') isClosed = !(await openNewStore(context, terminal));
-    const { preset, isNew } = created;
-    terminal.out(nextSteps({ site, network, runtime, engine, context, saved, preset, isNew, isClosed }));
+    const isAdmin = await isAdminCertificate(join(site, siteDirectories.certificates), 'operator');
+    terminal.out(
+      nextSteps({ ...created, site, network, runtime, engine, context, saved, isAdmin, isClosed }),
+    );
   } finally {
     // The files have changed even if a unit does not start, and a second run would have nothing to list.
     if (!created.isNew) terminal.out(describeChanges(site, created, runtime));

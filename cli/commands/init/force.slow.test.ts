@@ -2,6 +2,7 @@ import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { loadSettingsOnly } from '../../../services/provisioner/config.js';
+import { splitWords } from '../../../shared/process/shell-words.js';
 import { snapshot } from '../../../test/support/directory-snapshot.js';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
 import { siteFile } from '../../site/layout.js';
@@ -181,7 +182,7 @@ describe('slipway init --force on a production site', () => {
     const before = site.read();
     rmSync(site.path());
     const out = await site.force();
-    expect(out).toContain(`${site.path()} was missing or empty`);
+    expect(out.replaceAll('\n', ' ')).toContain(`${site.path()} was missing or empty`);
     expect(out).not.toContain('slipway identity open');
     expect([site.read(), site.starterFiles()]).toEqual([before, []]);
   });
@@ -199,7 +200,7 @@ describe('slipway init --force --production', () => {
       expect(out).toContain('  features.ed25519: true -> (not set)\n');
       expect(out).not.toContain('identity open');
 
-      const revoke = /^ {2}slipway (token revoke .*)$/m.exec(out)?.[1]?.split(' ') ?? [];
+      const revoke = splitWords(/^ {2}slipway (token revoke .*)/ms.exec(out)?.[1] ?? '');
       expect((await slipway(revoke)).code).toBe(0);
       expect(site.read('revoked-tokens.txt')).toMatch(/^sha256:/m);
       await site.force();

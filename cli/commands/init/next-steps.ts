@@ -1,166 +1,169 @@
-// Formats the steps that follow `slipway init`.
+// Formats what `slipway init` has written, and the steps that follow.
 
 import { unlessLost } from '../../../shared/model/empty-store.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { lifetimeDays } from '../../site/certs/lifetimes.js';
+import { joinWords } from '../../../shared/process/shell-words.js';
 import type { SavedContext, SiteContext } from '../../site/context.js';
-import type { Preset } from '../../site/create/preset.js';
+import type { CreatedSite } from '../../site/create/create-site.js';
 import { localTokenFile } from '../../site/create/templates.js';
 import { sitePaths } from '../../site/file-table.js';
-import { installCommands } from '../../site/kubernetes/advice.js';
-import { siteFile } from '../../site/layout.js';
+import { applySecrets, helmUpgradeWords } from '../../site/kubernetes/advice.js';
+import { placeOf, siteFile } from '../../site/layout.js';
 import type { SiteNetwork } from '../../site/network.js';
 import type { ContainerEngine } from '../../site/runtime/container-engine.js';
 import type { Runtime } from '../../site/runtime/runtime.js';
 import { isPublishing, readSettings } from '../../site/settings.js';
+import { command, prose, step } from './paragraphs.js';
 
-export interface WrittenSite {
+export interface WrittenSite extends Pick<CreatedSite, 'isNew' | 'preset' | 'settings'> {
   /** An absolute path. */
   readonly site: string;
   readonly network: SiteNetwork;
   readonly runtime: Runtime;
   /** Set for a Compose site. */
   readonly engine: ContainerEngine | undefined;
-  readonly preset: Preset;
   readonly context: SiteContext;
   /** Undefined with --no-context. */
   readonly saved: SavedContext | undefined;
-  readonly isNew: boolean;
+  /** True if certs/operator.pem has the admin role. */
+  readonly isAdmin: boolean;
   /** True if the site is new, and its store has yet to be opened. */
   readonly isClosed: boolean;
 }
 
-const openStep = `Open the new store, so that machines can enrol:
-
-  slipway identity open --wait
-
-${unlessLost}.
-
-`;
-
-const backupStep = `
-Schedule an encrypted backup, for example daily. RECIPIENT is a public key from age-keygen, whose private key you keep elsewhere:
-
-  slipway backup FILE --recipient RECIPIENT
-`;
-
-/** Returns the text, in which each command is on an indented line. */
+/** Returns the text, in which only commands are indented. A rewritten site gets only the steps that may be new to it. */
 export function nextSteps(written: WrittenSite): string {
-  const { site, context, saved, preset, isClosed } = written;
-  const adoptsBackups = preset.recommended.some(({ setting }) => setting === 'backup_within');
-  return `${written.isNew ? 'Created a site' : 'Rewrote the site'} in ${site}. Its certificates are valid for ${lifetimeDays.service / 365} years; "slipway certs renew" extends them.
-
-${startSteps(written)}
-
-${connectionSteps(context, saved)}
-  slipway status
-  slipway events
-  slipway why IDENTITY
-
-${isClosed ? openStep : ''}${profileSteps(site)}A node that matches no profile ${fateOfUnmatched(written)}.
-${machineSteps(written)}
-${adoptsBackups ? backupStep : ''}`;
+  const { site, preset, isNew, isClosed } = written;
+  const paragraphs = [
+    prose(
+      isNew ? `Created a site in ${site}, with its CAs, keys and settings.` : `Rewrote the site in ${site}.`,
+    ),
+    startStep(written),
+    connectionStep(written),
+  ];
+  if (isClosed)
+    paragraphs.push(step(`Open the new store to machines. ${unlessLost}.`, '  slipway identity open --wait'));
+  if (isNew) paragraphs.push(profileStep(written), ...machineSteps(written));
+  else if (hasSwitchedToPublishing(written))
+    paragraphs.push(
+      step(
+        `${fateOfUnmatched(written)} New machines wait until you publish the profiles:`,
+        command('slipway', 'apply', siteFile(site, sitePaths.profiles)),
+      ),
+    );
+  if (preset.recommended.some(({ setting }) => setting === 'backup_within'))
+    paragraphs.push(
+      step(
+        'Schedule a daily backup, encrypted for a public key from age-keygen:',
+        '  slipway backup FILE --recipient KEY',
+      ),
+    );
+  return `${paragraphs.join('\n\n')}\n`;
 }
 
-function startSteps({ site, runtime, engine, preset }: WrittenSite): string {
+function startStep({ site, runtime, engine, preset }: WrittenSite): string {
   switch (runtime) {
-    case 'compose':
-      return `Start the services:
-
-  cd ${shellWord(site)}
-  ${engine?.program} compose up -d`;
+    case 'compose': {
+      const start = [command('cd', site), `  ${engine?.program} compose up -d`];
+      if (!engine?.isRootless) return step('Start the services:', ...start);
+      const text = 'Let your rootless engine run without a login, and start the services:';
+      return step(text, '  loginctl enable-linger', ...start);
+    }
     case 'kubernetes':
-      return `Set image.registry in ${sitePaths.helmValues}, start the services, and point the site's host at the Service slipway:
-
-  ${installCommands(site).join('\n  ')}`;
+      return step(
+        `Set image.registry in ${sitePaths.helmValues}, start the services, and point the site's host at the Service slipway:`,
+        command('cd', site),
+        `  ${applySecrets}`,
+        command(...helmUpgradeWords()),
+      );
     case 'systemd':
-      return 'The units slipway-discovery and slipway-provisioner are enabled and running. Their logs are in the journal.';
+      return 'The units slipway-discovery and slipway-provisioner are enabled and running.';
     case 'manual': {
-      const programs = [
-        'discovery',
-        'provisioner',
-        ...(preset.hasToken ? (['agent'] as const) : []),
-      ] as const;
-      const agent = preset.hasToken ? ', and an agent for this machine' : '';
-      return `Start the services${agent}, each in its own terminal:
-
-  ${programs.map((program) => startCommand(site, program)).join('\n  ')}`;
+      const services = [startCommand(site, 'discovery'), startCommand(site, 'provisioner')];
+      if (!preset.hasToken) return step('Start the services, each in its own terminal:', ...services);
+      const text = 'Start the services, and an agent for this machine, each in its own terminal:';
+      return step(text, ...services, startCommand(site, 'agent'));
     }
   }
 }
 
 function startCommand(site: string, program: 'discovery' | 'provisioner' | 'agent'): string {
-  return `slipway ${program} --config ${pathIn(site, sitePaths[program])}`;
+  return command('slipway', program, '--config', siteFile(site, sitePaths[program]));
 }
 
-/** Ends with the commands, if any, that connect the operator to the site. */
-function connectionSteps(context: SiteContext, saved: SavedContext | undefined): string {
+function connectionStep({ context, saved, isAdmin }: WrittenSite): string {
+  const holder = `the site's ${isAdmin ? 'admin' : 'operator'}`;
   if (saved?.kind === 'saved') {
-    const intro = `Watch as the operator. The address and the certificate are saved as the context ${saved.name}`;
-    return saved.isCurrent
-      ? `${intro}, which is selected:\n`
-      : `${intro}:\n\n  slipway context use ${saved.name}`;
+    if (saved.isCurrent)
+      return prose(`Commands such as "slipway status" connect as ${holder}, with the context ${saved.name}.`);
+    return step(`Connect as ${holder}:`, command('slipway', 'context', 'use', saved.name));
   }
-  return `${saved === undefined ? '' : `No context was saved: ${saved.why}.\n`}Watch as the operator. Use a separate terminal, because the services also read these variables:
-
-  export SLIPWAY_TLS_CERT=${shellWord(context.tls_cert)}
-  export SLIPWAY_TLS_KEY=${shellWord(context.tls_key)}
-  export SLIPWAY_TLS_CA=${shellWord(context.tls_ca)}
-  export SLIPWAY_PROVISIONER=${shellWord(context.provisioner)} SLIPWAY_DISCOVERY=${shellWord(context.discovery)}`;
+  const variables = {
+    SLIPWAY_TLS_CERT: context.tls_cert,
+    SLIPWAY_TLS_KEY: context.tls_key,
+    SLIPWAY_TLS_CA: context.tls_ca,
+    SLIPWAY_PROVISIONER: context.provisioner,
+    SLIPWAY_DISCOVERY: context.discovery,
+  };
+  const failure = saved === undefined ? '' : `No context was saved: ${saved.why}. `;
+  return step(
+    `${failure}Connect as ${holder}. Use a separate terminal, because the services also read these variables:`,
+    ...Object.entries(variables).map(([name, value]) => `  export ${name}=${joinWords([value])}`),
+  );
 }
 
-function profileSteps(site: string): string {
-  const profiles = pathIn(site, sitePaths.profiles);
-  if (!isPublishing(site)) return `Edit ${profiles} to choose what nodes receive. `;
-  return `New machines wait until the profiles are published. Edit ${profiles} to choose what nodes receive, and publish it:
+function hasSwitchedToPublishing({ settings }: WrittenSite): boolean {
+  return settings.some(({ changes }) => changes?.some(({ setting }) => setting === 'publish'));
+}
 
-  slipway apply ${profiles}
-
-The profiles can also be in a directory of your own, such as a git checkout: run "slipway apply" there.
-Only an admin can publish. To add another, run "slipway operator add NAME --admin".
-`;
+/** Names the file that `slipway apply` takes by default, in the directory where the earlier steps leave the user. */
+function profileStep(written: WrittenSite): string {
+  const { site, runtime } = written;
+  const starter = siteFile(site, sitePaths.profiles);
+  const unmatched = fateOfUnmatched(written);
+  if (!isPublishing(site)) return prose(`Edit ${starter} to choose what nodes receive. ${unmatched}`);
+  const isInSite = runtime === 'compose' || runtime === 'kubernetes';
+  const file = isInSite
+    ? placeOf(sitePaths.profiles, runtime === 'compose' ? 'compose' : 'flat')
+    : `./${sitePaths.profiles} (see the example in ${starter})`;
+  return step(`Describe your machines in ${file}, and publish it. ${unmatched}`, '  slipway apply');
 }
 
 function fateOfUnmatched({ site, preset }: WrittenSite): string {
-  if (preset.helper === 'starter') return `goes to ${sitePaths.helper}`;
-  return readSettings(site, 'provisioner').has('helper') ? 'goes to your helper' : 'waits until one does';
+  const subject = 'A node without a profile';
+  if (preset.helper === 'starter') return `${subject} goes to ${sitePaths.helper}.`;
+  return `${subject} ${readSettings(site, 'provisioner').has('helper') ? 'goes to your helper' : 'waits'}.`;
 }
 
-function machineSteps({ site, network, runtime, preset }: WrittenSite): string {
+function machineSteps({ site, network, preset, saved }: WrittenSite): string[] {
   if (network.isLoopback) {
-    const reach =
-      runtime === 'kubernetes' ? 'has a loopback address as its host' : 'listens on loopback only';
-    const limit = `This site ${reach}. To provision other machines, create a site with a --host that they can reach.`;
-    return preset.hasToken ? limit : `${limit}\n${localAgentSteps(site)}`;
+    const limit = prose(
+      'Only this machine can join. For others, create a site with a --host that they can reach.',
+    );
+    return preset.hasToken ? [limit] : [limit, localAgentStep(site)];
   }
-  const boot = `To add a running server, with the agent from your release folder:
-
-  slipway user-data --site ${shellWord(site)} --release FOLDER --name NAME --managed | ssh HOST sudo sh
-
-To boot new machines, create user data for cloud-init. Add --package-url if their image lacks the agent:
-
-  slipway user-data --site ${shellWord(site)}`;
-  if (readSettings(site, 'provisioner').get('node_keys') === 'required') return boot;
-  return `${boot}
-
-Once every agent has a node key, set "node_keys: required" in ${pathIn(site, sitePaths.provisioner)}.`;
+  // Without a context, the command would not find a site outside the current directory.
+  const userData = command('slipway', 'user-data', ...(saved?.kind === 'saved' ? [] : ['--site', site]));
+  const separator = saved?.kind === 'saved' ? ' ' : ' \\\n    ';
+  const join = step(
+    'Add a server, with the agent from your release folder. For cloud-init, see "slipway help user-data".',
+    `${userData}${separator}--release FOLDER --name NAME --managed | ssh HOST sudo sh`,
+  );
+  if (readSettings(site, 'provisioner').get('node_keys') === 'required') return [join];
+  const settings = siteFile(site, sitePaths.provisioner);
+  return [join, prose(`Once every agent has a node key, set node_keys to required in ${settings}.`)];
 }
 
-function localAgentSteps(site: string): string {
+function localAgentStep(site: string): string {
   const token = readSettings(site, 'agent').get('jwt_file') ?? siteFile(site, localTokenFile);
-  const key = pathIn(site, sitePaths.signingKey);
-  const secret = pathIn(site, sitePaths.secret);
-  const ca = pathIn(site, sitePaths.siteCa);
-  return `To provision this machine, create a limited token, and start an agent:
-
-  slipway token provisioning ${shellWord(token)} --uses 1 --signing-key ${key} --secret-file ${secret} --ca ${ca}
-  ${startCommand(site, 'agent')}`;
-}
-
-function pathIn(site: string, name: string): string {
-  return shellWord(siteFile(site, name));
-}
-
-function shellWord(text: string): string {
-  return /^[\w./:-]+$/.test(text) ? text : quoteWord(text);
+  const flags = [
+    ['--uses', '1'],
+    ['--signing-key', siteFile(site, sitePaths.signingKey)],
+    ['--secret-file', siteFile(site, sitePaths.secret)],
+    ['--ca', siteFile(site, sitePaths.siteCa)],
+  ];
+  return step(
+    'To provision it, create a limited token, and start an agent:',
+    command('slipway', 'token', 'provisioning', token, ...flags.flat()),
+    startCommand(site, 'agent'),
+  );
 }

@@ -73,7 +73,7 @@ test.each([
   const { out } = await slipway(init(site, '--name', name, ...flags), {
     env: { XDG_CONFIG_HOME: testFolder() },
   });
-  expect(out).toContain(`saved as the context ${context},`);
+  expect(out.replaceAll('\n', ' ')).toContain(`with the context ${context}.`);
   expect(loadProvisionerConfig({ file: siteFile(site, 'provisioner.yaml'), env: {} }).config.site).toBe(name);
   expect(loadDiscoveryConfig({ file: siteFile(site, 'discovery.yaml'), env: {} }).config.site).toBe(name);
 });

@@ -3,16 +3,11 @@
 import { join } from 'node:path';
 import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
 import { pendingFiles } from '../../../services/provisioner/offline/restore.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
+import { joinWords, quoteWord } from '../../../shared/process/shell-words.js';
 import { projectRoot } from '../../files/project-root.js';
 import { sitePaths } from '../file-table.js';
 
-const applySecrets = 'slipway kubernetes secrets | kubectl apply --server-side -f -';
-
-/** Returns the shell lines that start a new site. */
-export function installCommands(site: string): string[] {
-  return [`cd ${quoteWord(site)}`, applySecrets, helmUpgrade()];
-}
+export const applySecrets = 'slipway kubernetes secrets | kubectl apply --server-side -f -';
 
 /** Returns the shell lines that load a restored site's store, and start the site only if that succeeds. */
 export function restoreCommands(site: string): string[] {
@@ -31,7 +26,12 @@ export function restoreCommands(site: string): string[] {
   ];
 }
 
+/** Returns the command that installs or upgrades the chart, in the site's directory. */
+export function helmUpgradeWords(): string[] {
+  const chart = join(projectRoot(), 'deploy/helm');
+  return ['helm', 'upgrade', '--install', 'slipway', chart, '-f', sitePaths.helmValues];
+}
+
 function helmUpgrade(): string {
-  const chart = quoteWord(join(projectRoot(), 'deploy/helm'));
-  return `helm upgrade --install slipway ${chart} -f ${sitePaths.helmValues}`;
+  return joinWords(helmUpgradeWords());
 }
