@@ -28,7 +28,7 @@ export function defineContext(command: Command, terminal: Terminal): void {
   command.addHelpText('after', help);
   command
     .command('add <NAME>')
-    .description('Save connection settings under a name')
+    .description('Save connection settings under a name, and select them if no context is selected')
     .option(
       '--provisioner <HOST:PORT>',
       'address of the provisioner, or of several cluster members, separated by commas',
@@ -69,11 +69,11 @@ export function defineContext(command: Command, terminal: Terminal): void {
   command
     .command('list')
     .description('List the contexts')
-    .option('--json', 'print JSON')
+    .option('--json', 'print "contexts", each with "name", "current", and the keys of its file or "error"')
     .action(({ json }: { json?: true }) => list(json === true, terminal));
   command
     .command('remove <CONTEXT>')
-    .description('Remove a context, but not the files that it names')
+    .description('Remove a context, but not its certificate files; removing the current one selects no other')
     .action(async (name: string) => {
       await removeContext(Contexts.required(terminal.env), name);
       terminal.out(`Removed context ${name}.\n`);

@@ -84,7 +84,10 @@ export function defineFleet(command: Command, terminal: Terminal): void {
       'refresh every second until stopped; without a terminal, print the totals when they change',
     )
     .option('-v, --verbose', 'show states, codes and times, and the totals by state and reason')
-    .option('--json', 'print JSON')
+    .option(
+      '--json',
+      'print "totals", a GetFleetTotalsResponse, and "records", a list of NodeRecord; with --watch, one line for each change, which has records only with --limit',
+    )
     .addOption(new Option('--csv', 'print all matching nodes as CSV').conflicts(['json', 'watch']))
     .addOption(
       new Option('--format <TOOL>', 'print an inventory, or a file for service discovery')

@@ -17,13 +17,17 @@ const openHelp = `
 After a restore or a failover, it first prints what differs between the nodes and the store, and what to do. Run it again
 to see what remains.`;
 
+const changeJsonHelp =
+  'print "results", each with "identity" and either "response" or "error"; an error does not stop the other names';
+
 /** Forgetting waits for the node's run to end. */
 const changeTimeout = '90s';
 
 export function defineIdentity(identity: Command, terminal: Terminal): void {
   const define = (signature: string, description: string, timeout?: string) => {
     const command = identity.command(signature, { isDefault: signature === 'list' }).description(description);
-    return addConnectionOptions(command.option('--json', 'print JSON'), 'provisioner', timeout).optionsGroup(
+    const json = timeout === changeTimeout ? changeJsonHelp : 'print JSON';
+    return addConnectionOptions(command.option('--json', json), 'provisioner', timeout).optionsGroup(
       'Options:',
     );
   };

@@ -9,6 +9,11 @@ import { type AddOptions, addOperator } from './add.js';
 import { type ListOptions, listOperators } from './list.js';
 import { type RevokeOptions, revokeOperator } from './revoke.js';
 
+const listHelp = `
+The JSON has "operators", each with "name", "role", "expiresAt", "state",
+"keyHash", "revokedBy", "revokedAt" and "lastUsedAt", and "liveTokens", each
+with "fingerprint", "issuedBy" and "expiresAt". Unknown values are left out.`;
+
 export function defineOperator(operator: Command, terminal: Terminal): void {
   const command = (signature: string, description: string) =>
     operator.command(signature).description(description).addOption(siteOption());
@@ -42,6 +47,7 @@ export function defineOperator(operator: Command, terminal: Terminal): void {
     'provisioner',
   )
     .option('--json', 'print JSON')
+    .addHelpText('after', listHelp)
     .action((options: ListOptions) => listOperators(options, terminal));
   addConnectionOptions(
     command('revoke', 'Permanently revoke an admin, an operator or a viewer'),

@@ -50,7 +50,20 @@ type Action = (call: Call, id: string, options: Options, terminal: Terminal) => 
 const maxOutageMs = 600_000;
 
 const verboseHelp = 'also show the IDs of revisions, commits and rollouts';
-const idHelp = '\nID is that of a change, a rollout, a revision or a commit. Its beginning is enough.';
+const idHelp = `
+ID is that of a change, a rollout, a revision or a commit. Its first four
+characters are enough if they are unique.`;
+
+const resultsHelp = `
+A rollout that a change has started shows the result of that change. It is
+"running" while it updates nodes or waits for new machines, and "failed" if it
+has failed on one. It is "incomplete" if it stopped early, or if nodes were
+absent, busy, late or not reviewed. Otherwise it has "succeeded", or shows
+"no updates" if no node needed one.`;
+
+const waitHelp = `
+When it waits for a change, it also waits for the change's new machines. It
+exits with 1 if one has failed, or is unfinished without --allow-absent.`;
 
 export function defineRollout(command: Command, terminal: Terminal): void {
   const define = (signature: string, description: string, action: Action) => {
@@ -63,11 +76,14 @@ export function defineRollout(command: Command, terminal: Terminal): void {
       );
     });
   };
-  define('list', 'List running and recent rollouts (the default)', list).option('-v, --verbose', verboseHelp);
+  define('list', 'List running and recent rollouts (the default)', list)
+    .option('-v, --verbose', verboseHelp)
+    .addHelpText('after', resultsHelp);
   define('show <ID>', 'Show the progress of a change or a rollout, and the nodes that did not succeed', show)
     .option('-v, --verbose', verboseHelp)
     .option('-f, --follow', 'wait until it ends; Ctrl-C leaves it running')
-    .option('--allow-absent', allowAbsentHelp);
+    .option('--allow-absent', allowAbsentHelp)
+    .addHelpText('after', waitHelp);
   define(
     'stop <ID>',
     'Stop a change or a rollout, or cancel the updates that its absent nodes have missed',
@@ -75,7 +91,8 @@ export function defineRollout(command: Command, terminal: Terminal): void {
   ).option('--abandon', 'leave its remaining nodes as they are, so that it no longer needs attention');
   define('resume <ID>', 'Continue a stopped rollout with its untouched nodes', resume)
     .option('--detach', 'return at once')
-    .option('--allow-absent', allowAbsentHelp);
+    .option('--allow-absent', allowAbsentHelp)
+    .addHelpText('after', waitHelp);
 }
 
 const list: Action = async (call, _id, { json, verbose }, terminal) => {

@@ -44,6 +44,12 @@ interface DeleteOptions extends Options {
 /** The commands plan the fleet after the change. */
 const timeout = '1m';
 
+function jsonHelp(keys: string): string {
+  return `
+The JSON has ${keys}.
+Unless the plan fails, "outdated" and "blocked" name the affected nodes.`;
+}
+
 export function defineSecret(secret: Command, terminal: Terminal): void {
   const set = secret
     .command('set')
@@ -56,7 +62,8 @@ export function defineSecret(secret: Command, terminal: Terminal): void {
     .addHelpText(
       'after',
       '\nNo command shows the value again, and no node is updated until you run "slipway update --secret NAME".',
-    );
+    )
+    .addHelpText('after', jsonHelp('"replaced", "profiles", "warnings" and "updateCommand"'));
   addConnectionOptions(set, 'provisioner', timeout).action((name: string, options: SetOptions) => {
     if (set.args.length > 1)
       throw new UsageError(
@@ -81,7 +88,8 @@ export function defineSecret(secret: Command, terminal: Terminal): void {
     .option('--node <ID>', 'delete only the value of this node')
     .addOption(new Option('--all', 'delete the values of all nodes').conflicts('node'))
     .option('--force', 'delete it even if it is in use')
-    .option('--json', 'print JSON');
+    .option('--json', 'print JSON')
+    .addHelpText('after', jsonHelp('"deleted" and "profiles"'));
   addConnectionOptions(remove, 'provisioner', timeout).action((name: string, options: DeleteOptions) =>
     deleteSecret(name, options, terminal),
   );
