@@ -264,3 +264,11 @@ it("revokes the site's admin by its former name, unless a certificate has that n
     'viewer viewer valid',
   ]);
 });
+
+it('lists whole key hashes within 80 columns', async () => {
+  const { env, run } = await newSite('--production');
+  const { operators } = JSON.parse((await run('operator', 'list', '--json')).out);
+  const { out } = await slipway(['operator', 'list'], { env: { ...env, NO_COLOR: '1' }, columns: 80 });
+  expect(out.split('\n').filter(({ length }) => length > 80)).toEqual([]);
+  expect(out.match(/[0-9a-f]{64}/g)).toEqual(operators.map(({ keyHash }: { keyHash: string }) => keyHash));
+});

@@ -39,9 +39,7 @@ export function addListCommand(token: Command, terminal: Terminal): void {
         const type = 'slipway.provisioner.v1.ListTokensResponse';
         await printJson(type, ListTokensResponse, { tokens, nextPageToken: '' }, terminal);
       } else if (tokens.length === 0) {
-        terminal.err(
-          "no tokens to list; those signed with the site's files appear only once they are revoked\n",
-        );
+        terminal.err("no tokens to list; those signed with the site's files appear only once revoked\n");
       } else {
         terminal.out(`${tokenLines(tokens, viewOf(terminal)).join('\n')}\n`);
         terminal.err("Tokens signed with the site's files appear only once they are revoked.\n");

@@ -22,7 +22,7 @@ const columns: readonly Column[] = [
   { title: 'LAST', alignRight: true },
   { title: 'BY' },
   { title: 'NODE KEY', optional: true },
-  { title: 'MESSAGE' },
+  { title: 'MESSAGE', optional: true },
 ];
 
 /** Discovery goes on sighting the name during these refusals, so only a binding to the machine's key ends them. */

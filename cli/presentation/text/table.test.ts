@@ -44,12 +44,12 @@ describe('a table', () => {
     ]);
   });
 
-  test('fits any columns into the terminal, and truncates no word', () => {
+  test('fits any columns into the terminal, and truncates no word', async () => {
     const kinds = [{}, { noTruncate: true }, { alignRight: true }, { optional: true }] as const;
     const word = fc.stringMatching(/^[a-z0-9.:-]{1,64}$/, { size: 'medium' });
     const cell = fc.array(word, { maxLength: 3 }).map((words) => words.join(' '));
     const column = fc.record({ kind: fc.constantFrom(...kinds), cells: fc.tuple(cell, cell) });
-    const property = fc.property(word, fc.array(column, { maxLength: 9 }), (name, generated) => {
+    const property = fc.asyncProperty(word, fc.array(column, { maxLength: 9 }), async (name, generated) => {
       const all: Column[] = [
         { title: 'NAME' },
         ...generated.map(({ kind }) => ({ title: 'TITLE', ...kind })),
@@ -69,7 +69,7 @@ describe('a table', () => {
         expect(needed.filter((each) => !printed.includes(each))).toEqual([]);
       }
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 
   test('drops an optional column that does not fit', () => {
