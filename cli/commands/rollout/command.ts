@@ -52,7 +52,11 @@ const maxOutageMs = 600_000;
 const verboseHelp = 'also show the IDs of revisions, commits and rollouts';
 const idHelp = `
 ID is that of a change, a rollout, a revision or a commit. Its first four
-characters are enough if they are unique.`;
+characters are enough if they are unique.
+
+The JSON is that of a rolling operation. For a change, it also has "change",
+"title", "author", "result", and the "machines", "frozen" and "unfrozen" of its
+Change. Without a rollout, it has no "id", "state" or "absent".`;
 
 const resultsHelp = `
 A rollout that a change has started shows the result of that change. It is
