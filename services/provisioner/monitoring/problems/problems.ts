@@ -5,6 +5,7 @@ import { emptyStoreAdvice } from '../../../../shared/model/empty-store.js';
 import type { Readiness } from '../../../../shared/telemetry/monitor.js';
 import { count } from '../../../../shared/text.js';
 import { expiryWarnings, tlsValidities, type Validity } from '../../../../shared/tls/expiry.js';
+import { siteAdminName } from '../../../../shared/tls/site-admin.js';
 import type { TlsFiles } from '../../../../shared/tls/tls-files.js';
 import type { Membership } from '../../cluster/membership.js';
 import { joinPrefix, type PeerSettings } from '../../cluster/peer-settings.js';
@@ -72,8 +73,12 @@ const blocking = { blocksReadiness: true } as const;
 const maxSecretProblems = 10;
 /** Certificates expire together if their CA's expiry has limited them. */
 const maxOperatorProblems = 10;
-/** The certificates that `slipway init` creates. */
-const siteOwnNames = ['operator', 'viewer'];
+/** The files of the certificates that `slipway init` creates, by their holders' names. */
+const siteOwnFiles = new Map([
+  [siteAdminName, 'operator'],
+  ['operator', 'operator'],
+  ['viewer', 'viewer'],
+]);
 const renewOwnAdvice =
   'Run `slipway certs renew`, and replace any copies of certs/NAME.pem. The problem ends with the next call that uses the renewed file.';
 
@@ -200,10 +205,10 @@ function operatorProblems({ operators = [], expiries }: ProblemSources, now: num
   const others = all.length - maxOperatorProblems;
   return [
     ...all.slice(0, maxOperatorProblems).flatMap(({ subject, message, severity, word }) => {
-      const advice = siteOwnNames.includes(word) ? renewOwnAdvice : problemKinds.OPERATOR_EXPIRY[1];
+      const advice = siteOwnFiles.has(word) ? renewOwnAdvice : problemKinds.OPERATOR_EXPIRY[1];
       return problem('OPERATOR_EXPIRY', subject, message, {
         severity,
-        advice: advice.replaceAll('NAME', word),
+        advice: advice.replaceAll('NAME', siteOwnFiles.get(word) ?? word),
       });
     }),
     ...problem(
