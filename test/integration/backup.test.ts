@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { create, extract } from 'tar';
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { builtFile } from '../../cli/demo/launch/programs.js';
 import { assertWithinLimits } from '../../cli/site/backup/limits.js';
 import { readArchive } from '../../cli/site/backup/read-archive.js';
@@ -34,6 +34,7 @@ import { describeBackups, siteToBackUp, storesOf } from '../support/backup-suite
 import { newCa } from '../support/ca-statements.js';
 import { snapshot } from '../support/directory-snapshot.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
+import { nodeRecord } from '../support/node-records.js';
 import { commit } from '../support/store-suite.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
@@ -62,6 +63,67 @@ test('restores the files with their modes, and lists those that it left out', as
   await ok('restore', file, site);
   rmSync(join(site, 'data'), { recursive: true });
   expect(snapshot(site)).toEqual(before);
+});
+
+describe('the time of a store that was read without its provisioner', () => {
+  const recordTime = '2020-02-03T04:05:06.000Z';
+
+  async function siteWithRecord() {
+    const fixture = await siteToBackUp();
+    const stores = await storesOf(fixture.site);
+    const records = [
+      nodeRecord('a', { updatedAt: Date.parse(recordTime) }),
+      nodeRecord('b', { updatedAt: 1 }),
+    ];
+    const position = { logId: stores.events.logId, sequence: 0 };
+    await stores.records.write({ records, position, partitions: [] });
+    return { ...fixture, stores };
+  }
+
+  test('is that of its last event, in the backup, the dry run and the restore', async () => {
+    const { file, target, ok, stores } = await siteWithRecord();
+    await commit(stores.events, ['a']);
+    const publishedAt = Date.now();
+    await commit(stores.events, ['b']);
+    const committedAt = Date.now();
+    await stores.close();
+    const backup = await ok('backup', file);
+    const time = (await readArchive(file)).offlineRead?.lastEntryAt;
+    expect(Date.parse(time ?? '')).toBeGreaterThanOrEqual(publishedAt);
+    expect(Date.parse(time ?? '')).toBeLessThanOrEqual(committedAt);
+    const restore = await ok('restore', file, target);
+    for (const out of [backup, await ok('restore', file, '--dry-run'), restore])
+      expect(out).toContain(`The store was read offline, and its content is from ${time}.`);
+    expect(restore).toContain(`lacks your changes since ${time}.`);
+  });
+
+  test('is that of its newest node record if the event log is lost', async () => {
+    const { site, file, target, ok, stores } = await siteWithRecord();
+    await stores.keyed.put('bindings', 'a', { changedAt: 1 }, { ifVersion: null });
+    await commit(stores.events, ['a']);
+    await stores.close();
+    rmSync(join(site, 'data/events'), { recursive: true });
+    await ok('backup', file);
+    expect(await ok('restore', file, target)).toContain(`lacks your changes since ${recordTime}.`);
+  });
+
+  test('is unknown if it has neither', async () => {
+    const { site, file, target, ok } = await siteToBackUp();
+    await (await storesOf(site)).close();
+    await ok('backup', file);
+    expect(await ok('restore', file, target)).toMatch(
+      /its content has no date.*lacks your changes since a provisioner last used it/s,
+    );
+  });
+
+  test('is that of the backup if a provisioner has the store open', async () => {
+    const { file, target, ok } = await siteWithRecord();
+    await ok('backup', file);
+    const { created } = await readArchive(file);
+    const out = await ok('restore', file, target);
+    expect(out).toContain(`lacks your changes since ${created}.`);
+    expect(out).not.toContain('offline');
+  });
 });
 
 test('has room for five full directories of node secrets beside the other files', () => {

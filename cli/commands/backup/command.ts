@@ -13,6 +13,7 @@ import {
   type RecipientOptions,
   readRecipients,
 } from '../../site/backup/age-keys.js';
+import { offlineReadLines } from '../../site/backup/offline-read.js';
 import { withProgress } from '../../site/backup/progress.js';
 import type { Backup, BackupOptions } from '../../site/backup/write-backup.js';
 import { writeBackup } from '../../site/backup/write-backup.js';
@@ -41,7 +42,7 @@ export function defineBackup(backup: Command, terminal: Terminal): void {
     )
     .addHelpText(
       'after',
-      "\nWithout connection options, it uses the site's own address and operator certificate.",
+      "\nWithout connection options, it uses the site's own address and certs/operator.pem.",
     )
     .action(async (name: string, options: Options) => {
       const recipients = await readRecipients(options, terminal);
@@ -81,7 +82,7 @@ function describeFaults({ file, keptFile, faults }: Backup): string {
 
 function summaryLines(
   site: string,
-  { file, counts, source, keys, leftOut, faults }: Backup,
+  { file, counts, source, offlineRead, keys, leftOut, faults }: Backup,
   recipients: readonly string[],
 ): string[] {
   const encryption =
@@ -92,6 +93,7 @@ function summaryLines(
     `${faults.length === 0 ? 'Backed up' : 'Saved the faulty site'} ${site} to ${file}. It has private keys and ${encryption}.`,
     `  files: ${counts.files}`,
     `  store: ${count(counts.records, 'node record')}, ${count(counts.keyedEntries, 'keyed entry', 'keyed entries')} and ${count(counts.events, 'event')}, from ${source}`,
+    ...offlineReadLines(offlineRead),
     'Private keys in the backup:',
     ...caKinds.map((kind) => `  ${nameCas([kind])}: ${list(keys[kind])}`),
     `  other: ${list(keys.other)}`,

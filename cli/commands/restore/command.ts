@@ -9,6 +9,7 @@ import { quoteWord } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { CommandError, UsageError } from '../../command-error.js';
 import { collectKeyOption, readIdentities } from '../../site/backup/age-keys.js';
+import { offlineReadLines, storeTimeOf } from '../../site/backup/offline-read.js';
 import { cancelOnStop, withProgress } from '../../site/backup/progress.js';
 import { checkDecryption, type Decryption } from '../../site/backup/read-archive.js';
 import { isIncidental } from '../../site/backup/site-contents.js';
@@ -125,16 +126,16 @@ async function prepareDecryption(
   return decryption;
 }
 
-function openStep(created: string): string {
-  return `The store lacks your changes since ${created}. Rollouts are stopped and no new machine can enrol, while enrolled nodes keep renewing.
+function openStep(since: string): string {
+  return `The store lacks your changes since ${since}. Rollouts are stopped and no new machine can enrol, while enrolled nodes keep renewing.
 Run this, and do what it prints:
   slipway identity open --wait
 `;
 }
 
 /** Without node keys, a site has nothing to open, and cannot compare its nodes. */
-function repeatStep(created: string): string {
-  return `Rollouts are stopped. Repeat your changes since ${created}: revocations of tokens and operators, and changes of the
+function repeatStep(since: string): string {
+  return `Rollouts are stopped. Repeat your changes since ${since}: revocations of tokens and operators, and changes of the
 profiles, the secrets, the settings and the helper. If you turn node_keys on, then run:
   slipway identity open
 `;
@@ -146,7 +147,8 @@ function nextSteps(
   context: SavedContext,
   engine: ContainerEngine | undefined,
 ): string {
-  const { created, leftOut } = manifest;
+  const { created, offlineRead, leftOut } = manifest;
+  const since = storeTimeOf(manifest);
   const list = (lines: readonly string[]) => lines.map((line) => `  ${printable(line)}\n`).join('');
   const start = {
     manual: (['discovery', 'provisioner'] as const).map(
@@ -162,16 +164,17 @@ function nextSteps(
     runtime === 'kubernetes'
       ? `The commands below load the store into the volume or database that ${sitePaths.helmValues} chooses.`
       : 'The provisioner loads the store when it first starts.';
-  return `Restored the backup of ${created} to ${site}.
+  const headline = [`Restored the backup of ${created} to ${site}.`, ...offlineReadLines(offlineRead)];
+  return `${headline.join('\n')}
 ${store === undefined ? pending : `The store is in ${store}.`}
-${context.kind === 'saved' ? `The operator's context is ${context.name}.` : `No context was saved: ${context.why}.`}
+${context.kind === 'saved' ? `The site's context is ${context.name}.` : `No context was saved: ${context.why}.`}
 ${kept.length === 0 ? '' : `The replaced data is kept in:\n${list(kept)}`}The backup left out:
 ${list(leftOut)}
 ${caAdvice(site, newerCas)}
 If the certificates have expired or this host has a new name, run "slipway certs renew [--host NAME]".
 ${runtime === 'systemd' ? 'The units are installed. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
 ${list([...start, ...select, 'slipway status'])}
-${usesNodeKeys(site) ? openStep(created) : repeatStep(created)}`;
+${usesNodeKeys(site) ? openStep(since) : repeatStep(since)}`;
 }
 
 function caAdvice(site: string, { kinds, stale, reverted }: NewerCas): string {

@@ -5,6 +5,7 @@ import { shortRevision } from '../../../shared/model/profiles-revision.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { count } from '../../../shared/text.js';
 import { CommandError } from '../../command-error.js';
+import { offlineReadLines } from '../../site/backup/offline-read.js';
 import { cancelOnStop, withProgress } from '../../site/backup/progress.js';
 import type { Decryption } from '../../site/backup/read-archive.js';
 import { type DryRun, dryRunRestore } from '../../site/restore/dry-run.js';
@@ -34,7 +35,7 @@ export async function runDryRun(
 
 /** Returns the lines for standard output, which may contain a backup's unprintable text. */
 function dryRunLines({ manifest, provisioner, faults }: DryRun, isEncrypted: boolean): string[] {
-  const { created, directory, release, files, leftOut } = manifest;
+  const { created, offlineRead, directory, release, files, leftOut } = manifest;
   const facts: [label: string, value: string][] = [
     ['site', `${provisioner?.name ?? 'unknown'}, from ${directory}`],
     ['taken', `${created}, by Slipway ${release}`],
@@ -49,6 +50,7 @@ function dryRunLines({ manifest, provisioner, faults }: DryRun, isEncrypted: boo
   return [
     'The backup has:',
     ...facts.map(([label, value]) => `  ${`${label}:`.padEnd(14)}${value}`),
+    ...offlineReadLines(offlineRead),
     'It left out:',
     ...leftOut.map((each) => `  ${each}`),
     ...(faults.length === 0 ? ['The backup would give a working site. Nothing was changed.'] : []),

@@ -31,6 +31,8 @@ const manifestSchema = z.object({
   format: z.literal(format, 'it needs a later release of Slipway'),
   release: z.string(),
   created: z.iso.datetime(),
+  /** Set if the store's content may be older than `created`; see ./offline-read.ts. Missing before 0.7.0. */
+  offlineRead: z.object({ lastEntryAt: z.iso.datetime().optional() }).optional(),
   /** The site's absolute path. */
   directory: z.string().startsWith('/'),
   leftOut: z.array(z.string()),

@@ -51,6 +51,8 @@ interface StoreSource {
   readonly isAbsent?: boolean;
   /** True if the store is closed as a new one, so that it may replace a lost one. */
   readonly isNew?: boolean;
+  /** True if nothing shows that a provisioner is using the store, so that it may be an old copy. */
+  readonly isOffline?: boolean;
   /** Set if a provisioner served the snapshot. */
   readonly served?: ServedBy;
 }
@@ -58,6 +60,8 @@ interface StoreSource {
 export interface SpooledStore extends StoreSource {
   readonly snapshot: Spooled;
   readonly summary: SnapshotSummary;
+  /** The time of the last event or, without events, of the newest node record, in Unix milliseconds. */
+  readonly lastEntryAt: number | undefined;
   readonly readSpace: ReadSpace;
 }
 
@@ -73,13 +77,20 @@ export async function readStore(
   progress: Progress,
 ): Promise<SpooledStore> {
   let parser = new SnapshotParser();
+  let lastEventAt: number | undefined;
+  let newestRecordAt: number | undefined;
   const newSink = async (): Promise<SnapshotSink> => {
     spool.discardPart();
     excerpt.discard();
     parser = new SnapshotParser();
+    lastEventAt = undefined;
+    newestRecordAt = undefined;
     const report = progress.step('Reading the store');
     return async (bytes) => {
-      excerpt.add(parser.push(bytes).rows ?? []);
+      const { rows = [], events = [], records = [] } = parser.push(bytes);
+      excerpt.add(rows);
+      lastEventAt = events.at(-1)?.at ?? lastEventAt;
+      for (const { updatedAt } of records) if (updatedAt > (newestRecordAt ?? 0)) newestRecordAt = updatedAt;
       spool.append(bytes);
       assertWithinLimits({ storeBytes: spool.partBytes });
       report(spool.partBytes);
@@ -90,7 +101,8 @@ export async function readStore(
   // A provisioner also knows the setting if that is in its environment.
   const closesEmptyStore = readSettings(site, 'provisioner').get('empty_store') === 'closed';
   const isNew = source.isNew ?? (closesEmptyStore && !summary.hasEnrolment);
-  return { ...source, isNew, snapshot: spool.endPart(), summary, readSpace: excerpt.finish() };
+  const lastEntryAt = lastEventAt ?? newestRecordAt;
+  return { ...source, isNew, snapshot: spool.endPart(), summary, lastEntryAt, readSpace: excerpt.finish() };
 }
 
 async function fromAnySource(
@@ -154,21 +166,24 @@ async function directly(
     throw new Error('it is in the cluster. Start the provisioner, or pass its address with --provisioner.');
   const store = storeOf(site, terminal);
   const { url, dataDir } = store;
-  if (url !== undefined)
-    return { from: `PostgreSQL at ${await exportFromDatabase(url, store.site, sink)}`, leftOut: [] };
+  if (url !== undefined) {
+    const address = await exportFromDatabase(url, store.site, sink);
+    return { from: `PostgreSQL at ${address}`, leftOut: [], isOffline: true };
+  }
   if (layoutOf(site) === 'compose') throw new Error('it is on a volume. Run "docker compose up -d" first.');
   const isAbsent =
     isWithin(dataDir, site) && ![dataDir, siteFile(site, pendingRestoreFolder)].some(existsSync);
   if (!isAbsent && !hasStore(dataDir))
     throw new Error(`${dataDir} has no store that this user can read. Start the provisioner first.`);
-  const { whyNoEvents } = await exportFromDataDir(store, sink, progress);
+  const { whyNoEvents, isInUse } = await exportFromDataDir(store, sink, progress);
   if (isAbsent)
     return {
       from: dataDir,
       leftOut: [`THE STORE: ${dataDir} does not exist, as in a site that has never run`],
       isAbsent,
     };
-  return { from: dataDir, leftOut: whyNoEvents === undefined ? [] : [`the events: ${whyNoEvents}`] };
+  const leftOut = whyNoEvents === undefined ? [] : [`the events: ${whyNoEvents}`];
+  return { from: dataDir, leftOut, isOffline: !isInUse };
 }
 
 /**

@@ -23,6 +23,7 @@ import { encrypt } from './encryption.js';
 import { findKeys, type HeldKeys } from './held-keys.js';
 import { limitWarnings } from './limits.js';
 import { removeLoadedRestore } from './loaded-restore.js';
+import { type OfflineRead, offlineReadOf } from './offline-read.js';
 import { cancelOnStop } from './progress.js';
 import { isArchive, verifyArchive } from './read-archive.js';
 import { readStore, type ServedBy, type SpooledStore } from './read-store.js';
@@ -42,6 +43,7 @@ export interface Backup {
   readonly counts: Readonly<Record<'files' | 'records' | 'keyedEntries' | 'events', number>>;
   /** The provisioner, database or directory from which the store was read. */
   readonly source: string;
+  readonly offlineRead: OfflineRead | undefined;
   readonly keys: HeldKeys;
   readonly leftOut: readonly string[];
   /** The reasons why the backup would not give a working site. */
@@ -131,7 +133,7 @@ async function checkDestination(name: string, site: string, { force }: BackupOpt
 
 async function pack(job: BackupJob, { input, excerpt, output }: Spools): Promise<Packed> {
   const { site, file, options, terminal, progress } = job;
-  const created = terminal.now().toISOString();
+  const created = terminal.now();
   const source = await readStore(site, input, new StoreExcerpt(excerpt), options, terminal, progress);
   const { contents, files, directories, verdict } = await copyAndCheck(job, source, input);
   if (source.isAbsent && existsSync(file))
@@ -150,13 +152,21 @@ async function pack(job: BackupJob, { input, excerpt, output }: Spools): Promise
   const leftOut = [...source.leftOut, ...contents.leftOut];
   if (keys.site.length === 0 && !contents.files.includes(sitePaths.siteCaKey))
     leftOut.push(`${sitePaths.siteCaKey}: the site CA's key is not in the backup`);
-  const about = { release: productVersion(), created, directory: site, leftOut, directories };
+  const offlineRead = source.isOffline ? offlineReadOf(source.lastEntryAt, created) : undefined;
+  const about = {
+    release: productVersion(),
+    created: created.toISOString(),
+    offlineRead,
+    directory: site,
+    leftOut,
+    directories,
+  };
   // The keys come last, so that an interrupted copy or restore has most likely not reached them.
   const entries = [{ ...source.snapshot, path: archivePaths.store, mode: 0o600 }, ...files];
   for (const warning of limitWarnings(sizeOf(entries, directories))) terminal.err(`warning: ${warning}\n`);
   const archive = await output.add(packArchive(entries, about, progress.step('Compressing')));
   const counts = { files: files.length, records, keyedEntries: rows, events: last - removed };
-  const packed = { counts, source: source.from, keys, leftOut, faults: verdict.faults };
+  const packed = { counts, source: source.from, offlineRead, keys, leftOut, faults: verdict.faults };
   return { archive, packed, served: source.served };
 }
 

@@ -30,6 +30,12 @@ export function hasStore(dataDir: string): boolean {
   return hasEmbeddedLog(dataDir) || hasKeyedJournal(dataDir);
 }
 
+export interface DataDirExport {
+  readonly whyNoEvents: string | undefined;
+  /** True if a running provisioner has the store open, so that the export is current. */
+  readonly isInUse: boolean;
+}
+
 /**
  * Exports data_dir. If the event log is locked or unusable, it exports the rest and returns the cause.
  *
@@ -39,20 +45,21 @@ export async function exportFromDataDir(
   store: RestoreTarget,
   sink: SnapshotSink,
   progress: Progress,
-): Promise<{ readonly whyNoEvents: string | undefined }> {
+): Promise<DataDirExport> {
   const { dataDir } = store;
   let whyNoEvents: string | undefined;
+  let isInUse = false;
   const log = await openExistingStore(store).catch((error: unknown) => {
     if (error instanceof LmdbLoadError) throw error;
-    whyNoEvents =
-      error instanceof LogInUseError ? 'the running provisioner has locked them' : messageOf(error);
+    isInUse = error instanceof LogInUseError;
+    whyNoEvents = isInUse ? 'the running provisioner has locked them' : messageOf(error);
     return undefined;
   });
   try {
     // The journals are only appended to or replaced, so they can be read without the log's lock.
     const pause = new PauseFile(dataDir);
     await withJournals(store, progress, (journals) => exportJournals({ log, pause }, journals, sink));
-    return { whyNoEvents };
+    return { whyNoEvents, isInUse };
   } finally {
     await log?.close();
   }
