@@ -43,14 +43,11 @@ const usualNames = [
 /** Bounds the search for private files. A larger site's files are in secrets_dir, which is ignored as a whole. */
 const maxScannedFiles = 20_000;
 
-/** Matches the settings that name a file with a secret, such as `tls.key` and a webhook header's `file`. */
-const secretFileSetting = /(?:key|token|secret|url)(?:_file)?$|\.file$/;
-
 /**
  * Writes a .gitignore into the site, unless it has one. A compose site gets another in provisioner/, because that
  * directory has the profiles and may be the top of the repository.
  *
- * @returns a warning for each existing file that lacks a pattern
+ * @returns a warning for each existing file that lacks a pattern. After a restore, that file can be the backup's.
  */
 export async function writeGitignores(site: string): Promise<string[]> {
   const paths = await privatePaths(site);
@@ -73,7 +70,7 @@ async function writeGitignore(directory: string, paths: readonly string[]): Prom
   const lines = new Set(text.split(/\r?\n/));
   const missing = patterns.filter((pattern) => !isListed(pattern, lines));
   if (missing.length === 0) return [];
-  return [`${path} was kept, and may let git stage secrets; make sure that it covers: ${missing.join(' ')}`];
+  return [`to keep the site's private files out of git, make sure that ${path} covers: ${missing.join(' ')}`];
 }
 
 /** Recognises the pattern itself, and a line for one of its directories. */
@@ -120,9 +117,9 @@ async function privatePaths(site: string): Promise<string[]> {
     const { files, secretsDirectory } = await usedFiles(site, service);
     paths.push(secretsDirectory);
     if (hasInlineSecret(site, service)) paths.push(siteFile(site, sitePaths[service]));
-    for (const { path, setting, isInSecretsDir, isProgram } of files) {
+    for (const { path, setting, isSecret, isInSecretsDir, isProgram } of files) {
       if (setting !== 'helper' || isProgram) known.add(path);
-      if (secretFileSetting.test(setting) || isInSecretsDir) paths.push(path);
+      if (isSecret || isInSecretsDir) paths.push(path);
     }
   }
   const named = paths.filter((path) => path !== undefined).filter((path) => !isWithin(site, path));

@@ -7,10 +7,6 @@ import { services, siteDirectories, siteFiles } from './file-table.js';
 import { hostPathOf, siteFile } from './layout.js';
 import { readSettingPaths } from './settings.js';
 
-/** The settings that name a key, a credential, or a directory with secrets or the store. */
-const privateSetting =
-  /(?:key|key_file|token|token_file|secret_file|password_file|url_file|secrets_dir|data_dir)$/;
-
 export class PrivateFiles {
   readonly #paths: readonly string[];
 
@@ -20,7 +16,7 @@ export class PrivateFiles {
     const copies = [siteDirectories.rotations, siteDirectories.replaced].map((name) => siteFile(site, name));
     const configured = services
       .flatMap((service) => readSettingPaths(site, service, site))
-      .filter(({ setting }) => privateSetting.test(setting))
+      .filter(({ isSecret }) => isSecret)
       .map(({ path }) => hostPathOf(site, path));
     this.#paths = [...standard, ...copies, ...configured].flatMap(
       (path) => ignoreErrors(() => realpathSync(path)) ?? [],

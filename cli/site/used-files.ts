@@ -17,6 +17,8 @@ export interface UsedFile {
   readonly servicePath: string;
   /** The setting that leads to it: `profiles` for every file of the profiles, and empty for the settings file. */
   readonly setting: string;
+  /** True if its setting is one for a secret. */
+  readonly isSecret?: boolean;
   /** True if the service executes it. */
   readonly isProgram?: boolean;
   readonly isInSecretsDir?: boolean;
@@ -80,8 +82,8 @@ async function findFiles(site: string, service: Service, root: string): Promise<
   });
   const unread = [...writtenSettings, isPublishing(site) ? 'profiles' : 'secrets_dir'];
   const files = [used('', siteFile(root, sitePaths[service], layoutOf(site)))];
-  for (const { setting, path } of readSettingPaths(site, service, root))
-    if (!unread.includes(setting)) files.push(used(setting, path));
+  for (const { setting, path, isSecret } of readSettingPaths(site, service, root))
+    if (!unread.includes(setting)) files.push({ ...used(setting, path), isSecret });
   const helper = ignoreErrors(() => splitWords(readSettings(site, service).get('helper') ?? '')) ?? [];
   for (const [index, word] of helper.entries())
     if (word.startsWith('/')) files.push({ ...used('helper', resolve(word)), isProgram: index === 0 });

@@ -147,6 +147,18 @@ describe('.gitignore', () => {
     }
   });
 
+  test('is restored unchanged into a new directory, with a warning only for a later private file', async () => {
+    const { root, site, file, target, ok, run } = await siteToBackUp();
+    await ok('backup', file);
+    expect((await run('restore', file, join(root, 'first'))).err).toBe('');
+    write(site, { 'web.yaml': 'a token' }, 0o600);
+    await ok('backup', join(root, 'later.tar.gz'));
+    expect((await run('restore', join(root, 'later.tar.gz'), target)).err).toBe(
+      `warning: to keep the site's private files out of git, make sure that ${target}/.gitignore covers: /web.yaml\n`,
+    );
+    expect(readFileSync(join(target, '.gitignore'))).toEqual(readFileSync(join(site, '.gitignore')));
+  });
+
   test('is never replaced, and its missing patterns are listed', async () => {
     const { site, file, ok, run } = await siteToBackUp();
     await ok('backup', file);

@@ -32,6 +32,8 @@ export interface CheckResult {
   readonly message: string;
   /** The absolute path of the file, which may not exist. */
   readonly path: string;
+  /** Set if the file is a container's. Returns the host's path for a path in the container. */
+  readonly hostPathOf: ConfigSource['hostPathOf'];
   /** The file, if it was found in the working directory's site. */
   readonly found: string | undefined;
 }
@@ -74,6 +76,7 @@ export async function checkConfiguration(
     warnings,
     message: errors.map((error) => error.message).join('\n'),
     path,
+    hostPathOf: source.hostPathOf,
     found,
   };
 }

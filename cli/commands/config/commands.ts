@@ -27,6 +27,7 @@ export function defineConfig(config: Command, terminal: Terminal): void {
     .addHelpText(
       'after',
       '\nEnvironment variables apply as they do for the service. The service is not started.\n' +
+        'It warns if git would commit a secret that the settings contain or name.\n' +
         "For a site's provisioner, it also lists the recommended settings that are missing, and recommends a webhook or alerts if it has neither. That does not change the exit code.\n" +
         'Exit codes: 0 valid, 2 invalid.',
     )
@@ -43,8 +44,9 @@ async function check(
 ): Promise<void> {
   const checked = await checkConfiguration(service, file, terminal.env);
   // Loaded late, because it imports the schemas of all services.
-  const { warnIfCommittable } = await import('./git-warning.js');
-  warnIfCommittable(service, checked.path, terminal);
+  const { findGitWarnings } = await import('./git-warning.js');
+  for (const warning of await findGitWarnings(service, checked, terminal.env))
+    terminal.err(`warning: ${printable(warning)}\n`);
   if (json) {
     const { problems, warnings } = checked;
     const recommended = checked.recommended.map(({ setting, value, reason }) => ({ setting, value, reason }));
