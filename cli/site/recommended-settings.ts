@@ -6,7 +6,7 @@ export interface RecommendedSetting {
   /** The dotted name. */
   readonly setting: string;
   readonly value: string | boolean;
-  /** One sentence. It is also the setting's comment in provisioner.yaml. */
+  /** It is also the setting's comment in provisioner.yaml, and its row in the manual. */
   readonly reason: string;
   /** True for a guard that a site may tune or turn off, so that any explicit value is the operator's decision. */
   readonly acceptsAnyValue?: true;

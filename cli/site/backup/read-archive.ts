@@ -1,4 +1,8 @@
 // Verifies and unpacks a backup, also one that was repacked. Only the manifest decides its files and their modes.
+//
+// The archive may have any name, may be gunzipped or gzipped again, and may be packed by any tar, also inside a folder. Its
+// entries must be plain files and folders, not links or sparse files. A desktop's own files, such as .DS_Store, are ignored.
+// Other containers, such as zip, xz and zstd, are not read.
 
 import { createHash } from 'node:crypto';
 import { appendFileSync, closeSync, mkdirSync, openSync, readSync, writeFileSync } from 'node:fs';

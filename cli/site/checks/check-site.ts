@@ -1,4 +1,10 @@
 // Checks that a backup's files and store give a working site. `backup` and `restore --dry-run` both run these checks.
+//
+// A fault is anything that would keep a service from starting or from serving its nodes: invalid settings, a missing file
+// that they name, a store, revision or secret that does not load, a key that does not match, or an expired certificate of
+// a service or a CA. The rest only causes a warning: a missing discovery.yaml, a site that publishes but has no revision, a
+// secrets_dir outside the site, a credential that expires soon, and an expired operator's certificate or token. The site
+// CA's key, the operators' keys, provisioning.jwt and cloud-init.yaml may be absent. The checks run no helper.
 
 import { existsSync } from 'node:fs';
 import { loadDiscoveryConfig } from '../../../services/discovery/config.js';

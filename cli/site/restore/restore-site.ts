@@ -1,4 +1,9 @@
 // Unpacks a backup into a site's directory and loads its store. A failure puts everything back.
+//
+// A stop signal counts as a failure, unless the store is already being committed. A crash can leave the staging directory,
+// the restored files, pending-restore and data_dir/restore.new, all of which a second restore with --force replaces. The
+// disk must hold the unpacked backup, and the new store beside the old one. A move from a data_dir to another store needs
+// a second copy of the snapshot, because the old store's entries are merged into it.
 
 import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
