@@ -90,7 +90,56 @@ const table = {
   viewerKey: file('certs/viewer-key.pem', 'host', 'secret', isKey, 'issued'),
 };
 
+/** The Markdown for each file in the manual. */
+const descriptions: Readonly<Record<keyof typeof table, string>> = {
+  discovery: "Discovery's [settings](configuration.md)",
+  provisioner: "The provisioner's settings",
+  agent: "A trial agent that writes only below DIR. Commands also read the site's address from it",
+  helper: 'Without `--production`: a starter [helper](../guides/write-a-helper.md)',
+  profiles:
+    'Example [profiles](../guides/write-profiles.md). A site that publishes has `secrets/` for their secret files',
+  gitignore: 'Keeps the secrets [out of git](#the-gitignore-file)',
+  compose: 'With `--compose`: the containers and their ports',
+  composeEnv: "With `--compose`: the [volume's name](#the-volumes-name)",
+  kubernetesMarker: 'With `--kubernetes`: tells commands that the store is not on this host',
+  runMarker: 'Appears once the site has run, so that commands do not take a lost store for a new one',
+  helmValues: "With `--kubernetes`: the chart's values",
+  dashboardToken: "With `--kubernetes`: the dashboard's token",
+
+  signingKey: 'The key that signs tokens',
+  publicKey: 'The key that verifies tokens',
+  secret: 'The secret in the tokens',
+  digestKey: 'The key for the stored secrets and for the digests of delivered files',
+  revokedTokens: 'A list of [revoked tokens](../guides/manage-credentials.md#revoke-a-token)',
+
+  siteCa: "The site CA's certificate",
+  siteCaKey: "The site CA's key, which you can [keep offline](#keep-the-cas-key-offline)",
+  caStatements: 'The signed statements that tell enrolled nodes which site CAs to trust',
+  nodeCa: 'The certificate of the CA that issues certificates to nodes',
+  nodeCaKey: "The node CA's key",
+  sshCaKey: "The SSH host CA's key",
+  nodeCaApproval: "After a rotation: the new node CA's approval",
+  sshCaApproval: "After a rotation: the new SSH host CA's approval",
+
+  token: 'Without `--production`: a token with unlimited uses',
+  userData: 'Without `--production`: user data with that token',
+  discoveryCert: "Discovery's certificate",
+  discoveryKey: "Discovery's key",
+  provisionerCert: "The provisioner's certificate",
+  provisionerKey: "The provisioner's key",
+  operatorCert:
+    "The certificate of the site's admin. It has only the operator role if `init` ran without published profiles",
+  operatorKey: "The key of the site's admin",
+  viewerCert: 'A certificate with the viewer role',
+  viewerKey: "The viewer's key",
+};
+
 export const siteFiles: readonly SiteFile[] = Object.values(table);
+
+/** The files with their descriptions, for the manual. */
+export const describedFiles: readonly (SiteFile & { readonly description: string })[] = Object.entries(
+  table,
+).map(([name, entry]) => ({ ...entry, description: descriptions[name as keyof typeof table] }));
 
 /** The path of each file, by its name in the table. */
 export const sitePaths = Object.fromEntries(

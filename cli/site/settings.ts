@@ -6,7 +6,7 @@ import { discoverySchema } from '../../services/discovery/config.js';
 import { provisionerSchema } from '../../services/provisioner/config.js';
 import { readConfigFile } from '../../shared/config/config-file.js';
 import { secretsIn } from '../../shared/config/exposed-secrets.js';
-import { resolvePaths } from '../../shared/config/paths.js';
+import { type PathContext, resolvePaths } from '../../shared/config/paths.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { UsageError } from '../command-error.js';
 import type { Service } from './file-table.js';
@@ -36,23 +36,35 @@ export function readSettings(
   return new Map(flatten(resolvePaths(rawSettings(site, program), settingsSchemas[program], context), []));
 }
 
+export interface SettingPath {
+  readonly setting: string;
+  readonly path: string;
+  /** True if the setting's schema declares that the file or directory holds secrets. */
+  readonly isSecret: boolean;
+}
+
 /**
  * Returns the absolute paths in a service's settings, each with its setting.
  *
  * @param root the site's directory as the service sees it
  */
-export function readSettingPaths(
-  site: string,
-  service: Service,
-  root: string,
-): { setting: string; path: string }[] {
-  const found: { setting: string; path: string }[] = [];
-  resolvePaths(rawSettings(site, service), settingsSchemas[service], {
-    folder: dirname(siteFile(root, sitePaths[service], layoutOf(site))),
-    env: process.env,
+export function readSettingPaths(site: string, service: Service, root: string): SettingPath[] {
+  const folder = dirname(siteFile(root, sitePaths[service], layoutOf(site)));
+  return listSettingPaths(rawSettings(site, service), service, { folder, env: process.env });
+}
+
+/** Returns the absolute paths in a program's unvalidated settings, each with its setting. */
+export function listSettingPaths(
+  settings: object,
+  program: keyof typeof settingsSchemas,
+  context: Pick<PathContext, 'folder' | 'env'>,
+): SettingPath[] {
+  const found: SettingPath[] = [];
+  resolvePaths(settings, settingsSchemas[program], {
+    ...context,
     warn: () => {},
-    mapPath: (path, setting) => {
-      found.push({ setting, path });
+    mapPath: (path, setting, isSecret) => {
+      found.push({ setting, path, isSecret });
       return path;
     },
   });

@@ -20,6 +20,7 @@ import {
   oneOrList,
   path,
   secret,
+  secretPath,
   text,
 } from '../../shared/config/fields.js';
 import type { DeepReadonly } from '../../shared/config/freeze.js';
@@ -79,7 +80,7 @@ export const agentSchema = z
       "One or more addresses of discovery's node listener (port 7410), tried in turn. The agent stays " +
         'with the one that answers.',
     ),
-    jwt_file: path()
+    jwt_file: secretPath()
       .default('/etc/slipway/provisioning.jwt')
       .describe('The provisioning token. The agent does not start without it, unless the node is enrolled.'),
     ca: path()
@@ -142,13 +143,13 @@ export const agentSchema = z
         'Up to 16 text values, with names of up to 63 characters and values of up to 255. They are sent ' +
           'to discovery and included in the facts.',
       ),
-    config_dir: path()
+    config_dir: secretPath()
       .default('/etc/slipway/node')
       .describe(
         'Receives the standard files, such as `server.conf`, keys and certificates, and helper files ' +
           'with relative paths.',
       ),
-    state_dir: path()
+    state_dir: secretPath()
       .default('/var/lib/slipway-agent')
       .describe(
         "Holds the agent's state, its node key (`node-key.json`), staged files, backups, originals and " +

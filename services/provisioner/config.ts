@@ -21,6 +21,7 @@ import {
   oneOrList,
   path,
   secret,
+  secretPath,
   text,
   wholeNumber,
 } from '../../shared/config/fields.js';
@@ -133,7 +134,7 @@ const fields = {
       '`slipway apply --yes` also needs `--allow-older`, unless its checkout contains the commit of the ' +
         'current revision.',
     ),
-  secrets_dir: path()
+  secrets_dir: secretPath()
     .optional()
     .describe(
       "The directory with the secrets of published profiles. It must not contain the provisioner's own " +
@@ -197,7 +198,7 @@ const fields = {
       'Agents keep the original of each file that they replace, and restore it when a configuration ' +
         'drops the file. `slipway init` turns it on.',
     ),
-  digest_key_file: path()
+  digest_key_file: secretPath()
     .optional()
     .meta({
       description:
@@ -213,7 +214,9 @@ const fields = {
       "The provisioning secret, which is the `cht` claim of the nodes' token. During a rotation, a list " +
         'with the newest first.',
     ),
-  token_file: path().optional().describe('A file with one secret per line, as an alternative to `token`.'),
+  token_file: secretPath()
+    .optional()
+    .describe('A file with one secret per line, as an alternative to `token`.'),
   jwt_verify_cert: jwtVerifyCertField,
   revoked_tokens: revokedTokensField,
   ca_statements: path()
@@ -263,14 +266,14 @@ const fields = {
   join: joinField.describe(
     'The rules under which machines enrol with a JWT from their cloud or another issuer. Needs `node_keys`.',
   ),
-  jwt_signing_key: path()
+  jwt_signing_key: secretPath()
     .optional()
     .describe(
       'The file with the key that signs server tokens: an ed25519 seed in hex, or PEM (ed25519, or RSA ' +
         'of at least 2048 bits). Required for `features.ed25519`. If it matches `jwt_verify_cert`, it ' +
         'also signs the tokens that admins request.',
     ),
-  jwt_signing_token: path()
+  jwt_signing_token: secretPath()
     .optional()
     .describe(
       'The file with the token that the organisation issued to the signing key. Set it if ' +
@@ -336,7 +339,7 @@ const fields = {
       "Accepted for Choria's files if `cluster.url` is set. It has no effect, because all members are active.",
     ),
   cluster: clusterFields,
-  data_dir: path()
+  data_dir: secretPath()
     .default('/var/lib/slipway')
     .describe(
       'The directory for the stored state, created if missing. It must be writable, and used by only ' +

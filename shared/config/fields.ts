@@ -131,6 +131,11 @@ export function path() {
   return resolving('a path', (folder, value) => resolve(folder, value));
 }
 
+/** The path of a file or directory with secrets. Commands keep it out of git and out of published profiles. */
+export function secretPath() {
+  return path().meta({ holdsSecrets: true });
+}
+
 /**
  * A string that may be a path. `resolveIn` runs before validation. It must make paths absolute and return
  * other values unchanged.

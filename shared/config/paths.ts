@@ -16,8 +16,8 @@ export interface PathContext {
   readonly folder: string;
   readonly env: NodeJS.ProcessEnv;
   readonly warn: (warning: string) => void;
-  /** Receives each absolute path with its setting, and returns the path to use. */
-  readonly mapPath?: ((path: string, setting: string) => string) | undefined;
+  /** Receives each absolute path with its setting, and returns the path to use. `isSecret` marks a `secretPath()`. */
+  readonly mapPath?: ((path: string, setting: string, isSecret: boolean) => string) | undefined;
 }
 
 /**
@@ -45,11 +45,12 @@ export function resolvePaths(
   }
   if (core instanceof z.ZodArray && typeof value === 'string')
     return resolvePaths(value, core.element, context, setting);
-  const resolveIn = core instanceof z.ZodString ? core.meta()?.resolveIn : undefined;
+  const { resolveIn, holdsSecrets } = (core instanceof z.ZodString ? core.meta() : undefined) ?? {};
   if (typeof resolveIn !== 'function' || typeof value !== 'string' || value === '') return value;
   const warn = (warning: string) => context.warn(`${setting}: ${warning}`);
   const resolved = (resolveIn as ResolveIn)(context.folder, expandTilde(value, context, warn), warn);
-  return context.mapPath && isAbsolute(resolved) ? context.mapPath(resolved, setting) : resolved;
+  if (context.mapPath === undefined || !isAbsolute(resolved)) return resolved;
+  return context.mapPath(resolved, setting, holdsSecrets === true);
 }
 
 function expandTilde(value: string, { folder, env }: PathContext, warn: (warning: string) => void): string {

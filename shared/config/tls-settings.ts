@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { messageOf } from '../errors.js';
 import { areValidGroups, groupNames } from '../tls/groups.js';
 import { checkRolePattern, defaultRolePatterns, type Role } from '../tls/roles.js';
-import { enumOf, listOf, path, text } from './fields.js';
+import { enumOf, listOf, path, secretPath, text } from './fields.js';
 import { rule } from './rule.js';
 
 interface TlsInput {
@@ -79,7 +79,7 @@ export function tlsSettings() {
           "The service's PEM certificate, followed by any intermediates. Required unless `tls.mode` is " +
             '`insecure`, as are `tls.key` and `tls.ca`.',
         ),
-      key: path().optional().describe("The certificate's unencrypted PEM private key."),
+      key: secretPath().optional().describe("The certificate's unencrypted PEM private key."),
       ca: path()
         .optional()
         .describe("The PEM CA certificates that verify peers and the service's own certificate."),

@@ -14,6 +14,7 @@ import { callLimitRegions, roleRegions } from './rpcs.js';
 import { clientRegions } from './client.js';
 import { mockNodeRegions } from './mock-node.js';
 import { settingRegions } from './settings.js';
+import { siteRegions } from './site.js';
 
 export interface GeneratedPage {
   /** Relative to the project root. */
@@ -34,6 +35,7 @@ export async function generatedPages(): Promise<GeneratedPage[]> {
     markdownPage('docs/security.md', roleRegions()),
     markdownPage('docs/reference/client.md', clientRegions()),
     markdownPage('docs/reference/mock-node.md', mockNodeRegions()),
+    markdownPage('docs/reference/site.md', siteRegions()),
     schemaPage(),
   ];
 }

@@ -102,7 +102,7 @@ function readGitState(git: Git, files: readonly WorkFile[]): GitState {
 }
 
 /** Needs no git, so that a plain directory gets no warning on a machine without it. */
-function isInRepository(directory: string): boolean {
+export function isInRepository(directory: string): boolean {
   const parent = dirname(directory);
   return existsSync(join(directory, '.git')) || (parent !== directory && isInRepository(parent));
 }

@@ -1,7 +1,7 @@
 // The `certificates` settings: the authorities that sign what `issue_certificate` requests.
 
 import * as z from 'zod';
-import { duration, flag, path, text } from '../../../shared/config/fields.js';
+import { duration, flag, path, secretPath, text } from '../../../shared/config/fields.js';
 
 const segments = /^[\w@-][\w.@-]*(?:\/[\w@-][\w.@-]*)*\/?$/;
 
@@ -22,7 +22,7 @@ const vault = z.object({
   role: text('the name of a role', /^\w[\w.@-]*$/)
     .optional()
     .describe('The role that signs. Required with `url`.'),
-  token_file: path()
+  token_file: secretPath()
     .optional()
     .describe('The file with the token, which is read for each request. Required with `url`.'),
   ca_file: path().optional().meta({
@@ -40,8 +40,8 @@ export const certificatesFields = z
     ca_cert: path()
       .optional()
       .describe("The file with the node CA's certificate, followed by its issuers, including the root."),
-    ca_key: path().optional().describe("The file with the node CA's private key."),
-    ssh_ca_key: path().optional().describe('The file with the ed25519 private key of the SSH host CA.'),
+    ca_key: secretPath().optional().describe("The file with the node CA's private key."),
+    ssh_ca_key: secretPath().optional().describe('The file with the ed25519 private key of the SSH host CA.'),
     // Off by default, because earlier releases accepted a CA for clients only.
     require_server_auth: flag()
       .default(false)

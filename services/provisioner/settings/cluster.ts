@@ -2,7 +2,7 @@
 
 import { hostname } from 'node:os';
 import * as z from 'zod';
-import { duration, flag, hostPort, path, secret, text } from '../../../shared/config/fields.js';
+import { duration, flag, hostPort, secret, secretPath, text } from '../../../shared/config/fields.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import { messageOf } from '../../../shared/errors.js';
 import { readTextFile, TextFileError, type TextOptions } from '../../../shared/files/text-file.js';
@@ -32,7 +32,7 @@ export const clusterFields = z
           'The URL may name several servers and TLS settings. Each `site` has its own schema, so sites ' +
           'may share a database.',
       ),
-    url_file: path()
+    url_file: secretPath()
       .optional()
       .describe(
         'A file with the URL, as an alternative to `cluster.url`. Each new connection rereads it, but ' +

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { describeKind, expectedButGot } from '../../../shared/config/describe.js';
-import { path, secret } from '../../../shared/config/fields.js';
+import { secret, secretPath } from '../../../shared/config/fields.js';
 import { isMap } from '../../../shared/config/freeze.js';
 import type { HeaderSource } from '../model/webhook.js';
 import { headerValueProblem } from '../monitoring/webhooks/headers.js';
@@ -34,7 +34,7 @@ const header = z.preprocess(
   z
     .object({
       value: secret().optional(),
-      file: path().optional(),
+      file: secretPath().optional(),
       prefix: z
         .string({ error: prefixError })
         .trim()

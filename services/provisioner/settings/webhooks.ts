@@ -3,7 +3,15 @@
 import * as z from 'zod';
 import { describeKind, expectedButGot } from '../../../shared/config/describe.js';
 import { formatDuration } from '../../../shared/config/durations.js';
-import { duration, enumOf, listOf, path, secret, text, wholeNumber } from '../../../shared/config/fields.js';
+import {
+  duration,
+  enumOf,
+  listOf,
+  secret,
+  secretPath,
+  text,
+  wholeNumber,
+} from '../../../shared/config/fields.js';
 import { suggestion } from '../../../shared/config/nearest.js';
 import { eventTypeNames, outcomeNames } from '../api/event-names.js';
 import { type WebhookSettings, webhookNamePattern } from '../model/webhook.js';
@@ -36,7 +44,7 @@ const webhook = z
         })
         .describe('An `http` or `https` URL. `user:password@` is sent as Basic authentication.'),
       format: enumOf(['cloudevents', 'slack']).default('cloudevents').describe('The format of the requests.'),
-      secret_file: path()
+      secret_file: secretPath()
         .optional()
         .describe(
           'A file with one to four signing secrets, one per line: base64, with or without `whsec_`. ' +
