@@ -1,7 +1,8 @@
 # Alerting rules. Each has a summary, a description with the next step, and a link to the manual.
+# "npm run docs" copies the summaries and the conditions into the manual.
 #
-#   critical  provisioning has stopped, or will stop soon
-#   warning   some nodes are not being provisioned
+#   critical  provisioning has stopped or will stop soon, or a workload may be down
+#   warning   some nodes or a part of the site need attention
 #   info      investigate during working hours
 #
 # Counters start at zero, so increase() also sees the first event.

@@ -1,11 +1,9 @@
 // Discovery's Prometheus metrics.
 
-import {
-  type HandshakeFailure,
-  handshakeFailureReasons,
-} from '../../shared/grpc/server/handshake-watcher.js';
+import type { HandshakeFailure } from '../../shared/grpc/server/handshake-watcher.js';
+import { reportRefusalReasons } from '../../shared/refusals/reasons.js';
 import type { Metrics } from '../../shared/telemetry/metrics.js';
-import { type RefusalReason, type ReportType, refusalReasons, reportTypes } from './model/announcement.js';
+import { type RefusalReason, type ReportType, reportTypes } from './model/announcement.js';
 
 /** The values that the gauges read on each scrape. */
 export interface Readings {
@@ -29,7 +27,7 @@ export interface DiscoveryMetrics {
 export function registerExpiryMetric(metrics: Metrics, certificate: CertificateExpiry): void {
   metrics.gauge({
     name: 'credential_expiry_seconds',
-    help: 'Seconds until a credential expires. Negative after expiry; +Inf if there is none.',
+    help: 'Seconds until the certificate, named tls, expires. Negative after expiry; +Inf if there is none.',
     labels: { name: ['tls'] },
     read: (set) => set({ name: 'tls' }, certificate() ?? Number.POSITIVE_INFINITY),
   });
@@ -43,13 +41,13 @@ export function discoveryMetrics(
 ): DiscoveryMetrics {
   const reports = metrics.counter({
     name: 'reports_total',
-    help: 'Accepted reports, by type.',
+    help: 'Accepted reports, by type. A check-in has the type PROVISIONED.',
     labels: { type: reportTypes },
   });
   const refused = metrics.counter({
     name: 'reports_refused_total',
     help: 'Refused reports and failed handshakes, by reason. OVERLOADED counts connections that were closed without being served.',
-    labels: { reason: [...refusalReasons, ...handshakeFailureReasons, 'OVERLOADED'] },
+    labels: { reason: reportRefusalReasons },
   });
   const cycles = metrics.counter({
     name: 'cycles_total',
@@ -62,7 +60,7 @@ export function discoveryMetrics(
   metrics.gauge({ name: 'watchers', help: 'Open WatchNodes streams.', read: () => events.watchers });
   metrics.gauge({
     name: 'nodes',
-    help: 'Nodes that hold a lease, by state.',
+    help: 'Nodes that hold a lease, by state: PROVISIONING or CONFIGURED.',
     labels: { state: ['PROVISIONING', 'CONFIGURED'] },
     read: (set) => {
       set({ state: 'PROVISIONING' }, readings.liveCount);

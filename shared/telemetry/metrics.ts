@@ -29,6 +29,7 @@ export interface LabelledHistogram<Set> {
   observe(labels: Set, value: number): void;
 }
 
+/** The manual is generated from the source, so write both as string literals in the registering call. */
 interface Description {
   /** The prefix `slipway_SERVICE_` is added automatically. */
   readonly name: string;

@@ -1,12 +1,57 @@
-// Renders the manual's tables of findings, failure reasons and causes.
+// Renders the manual's tables of findings, states, problems, causes and errors.
 
+import { apiErrors } from '../../services/provisioner/model/api-errors.js';
 import { findingCodes, rules } from '../../services/provisioner/monitoring/diagnosis/rules.js';
+import { problemKinds } from '../../services/provisioner/monitoring/problems/kinds.js';
 import { fillIn, renderAdvice } from '../../shared/model/advice.js';
 import { type Cause, causes, recordFailures } from '../../shared/model/causes.js';
+import { reportRefusals } from '../../shared/refusals/reasons.js';
 import { capitalise, markdownTable, type Regions } from './markdown.js';
+import { type EnumValue, enumValues } from './proto-enums.js';
 
 export function findingRegions(): Regions {
-  return { findings: findingsTable(), reasons: reasonsTable(), causes: causesTable() };
+  return {
+    health: enumTable('Health', enumValues('findings.proto', 'NodeHealth')),
+    findings: findingsTable(),
+    conditions: enumTable('Condition', enumValues('fleet.proto', 'NodeCondition')),
+    'node states': enumTable('State', enumValues('fleet.proto', 'NodeState')),
+    problems: problemsTable(),
+    outcomes: enumTable('Outcome', enumValues('host.proto', 'Outcome')),
+    'host states': enumTable('State', enumValues('host.proto', 'HostState')),
+    reasons: reasonsTable(Object.entries(recordFailures)),
+    'update reasons': reasonsTable(updateReasons()),
+    causes: causesTable(),
+    'wait causes': enumTable('Cause', enumValues('provisioner.proto', 'WaitCause')),
+    refusals: reasonsTable(Object.entries(reportRefusals)),
+    'API errors': apiErrorsTable(),
+  };
+}
+
+function enumTable(title: string, values: readonly EnumValue[]): string {
+  return markdownTable([[title, 'Meaning'], ...values.map(({ name, comment }) => [`\`${name}\``, comment])]);
+}
+
+function problemsTable(): string {
+  const rows = Object.entries(problemKinds).map(([kind, { meaning, advice }]) => [
+    `\`${kind}\``,
+    meaning,
+    advice,
+  ]);
+  return markdownTable([['Kind', 'Meaning', 'Usual remedy'], ...rows]);
+}
+
+function apiErrorsTable(): string {
+  const rows = Object.entries(apiErrors).flatMap(([status, reasons]) =>
+    Object.entries(reasons).map(([reason, meaning]) => [`\`${reason}\``, `\`${status}\``, meaning]),
+  );
+  return markdownTable([['Reason', 'Status', 'Meaning'], ...rows]);
+}
+
+/** Returns the reasons that only updates, renewals and plans have. */
+function updateReasons(): [string, Cause][] {
+  return Object.entries<Cause>(causes).filter(
+    ([code, { refines, deferredBy }]) => !(code in recordFailures) && (refines ?? deferredBy) === undefined,
+  );
 }
 
 function findingsTable(): string {
@@ -19,11 +64,8 @@ function findingsTable(): string {
   return markdownTable([['Code', 'Severity', 'Health', 'Meaning', 'Next step'], ...rows]);
 }
 
-function reasonsTable(): string {
-  const rows = Object.entries<Cause>(recordFailures).map(([code, row]) => [
-    `\`${code}\``,
-    ...describeCause(row),
-  ]);
+function reasonsTable(reasons: readonly (readonly [string, Cause])[]): string {
+  const rows = reasons.map(([code, row]) => [`\`${code}\``, ...describeCause(row)]);
   return markdownTable([['Reason', 'Meaning', 'Action'], ...rows]);
 }
 

@@ -1,23 +1,24 @@
-// Checks the manual against the code: flags, metrics, codes, generated tables and links.
+// Checks the manual against the code: log messages, API errors, generated tables and links.
 
 import { readFileSync } from 'node:fs';
-import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 import { describe, expect, test } from 'vitest';
 import * as z from 'zod';
-import { callHomeMetrics } from '../../services/discovery/call-home/metrics.js';
-import { discoveryMetrics, registerExpiryMetric } from '../../services/discovery/metrics.js';
+import { withRpcErrors } from '../../services/provisioner/api/control-status.js';
+import { apiErrors } from '../../services/provisioner/model/api-errors.js';
+import {
+  ControlError,
+  type ControlErrorKind,
+  type ControlErrorReason,
+} from '../../services/provisioner/model/control-error.js';
 import { duration, flag, listenAddress, listOf, text, wholeNumber } from '../../shared/config/fields.js';
-import { WaitCause } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { Metrics } from '../../shared/telemetry/metrics.js';
+import { type RpcError, statusName } from '../../shared/grpc/errors.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import { generatedPages } from '../docs/generated.js';
+import { metricRows } from '../docs/monitoring.js';
 import { settingRows } from '../docs/setting-rows.js';
+import { type Call, callsOf, nameOf, propertiesOf, sourceFiles, stringOf } from '../docs/syntax.js';
 import { previousRelease } from '../support/previous-release.js';
-import { Receiver } from '../support/webhooks/receiver.js';
-import { allPages, Page } from './manual-support.js';
-import { Site } from './provisioner-support.js';
-
-const outcomes = new Page('docs/reference/findings.md');
+import { allPages, Page, quoted } from './manual-support.js';
 
 describe('the rows of the settings reference', () => {
   test('show each default as YAML, and the range that the field enforces', () => {
@@ -44,37 +45,65 @@ describe('the rows of the settings reference', () => {
   });
 });
 
-test('the metrics reference lists every metric with its labels', async () => {
-  const all = [...(await provisionerMetrics()), ...(await discoveryServiceMetrics())];
-  const documented = new Page('docs/reference/metrics-and-alerts.md').namesUnder('Metrics');
-  expect(new Set(documented)).toEqual(new Set(all.map(nameWithLabels)));
+describe('the rows of the metrics reference', () => {
+  const rowsOf = (text: string) => metricRows('discovery', [{ path: 'example.ts', text }]);
+
+  test('have the name, labels, type and help of each registration', () => {
+    const text =
+      "metrics.counter({ name: 'runs_total', help: 'Runs.', labels: { outcome, reason: reasons } });";
+    expect(rowsOf(text)).toEqual([
+      { name: 'slipway_discovery_runs_total', labels: ['outcome', 'reason'], type: 'counter', help: 'Runs.' },
+    ]);
+  });
+
+  test.each(["name, help: 'Runs.'", "name: 'runs', help", "name: 'runs', help: 'Runs.', labels"])(
+    'reject the computed options { %s }',
+    (options) => {
+      expect(() => rowsOf(`metrics.gauge({ ${options} });`)).toThrow('example.ts');
+    },
+  );
 });
 
-describe('the outcomes and errors reference', () => {
-  test('lists every outcome, failure reason and host state', async () => {
-    const metrics = await provisionerMetrics();
-    const runs = metrics.find(({ name }) => name === 'slipway_provisioner_runs_total');
-    const hosts = metrics.find(({ name }) => name === 'slipway_provisioner_hosts');
-    expect(new Set(outcomes.namesUnder('Outcomes'))).toEqual(labelValues(runs, 'outcome'));
-    const afterRun = ['CONFIRMATION_MISSED', 'ACTIVATION_FAILED', 'ROLLBACK_FAILED', 'NODE_GONE'];
-    expect(new Set(outcomes.namesUnder('Failure reasons'))).toEqual(
-      new Set([...labelValues(runs, 'reason'), ...afterRun]),
-    );
-    expect(new Set(outcomes.namesUnder('Host states'))).toEqual(labelValues(hosts, 'state'));
+test('each documented log message is in the source, beside its event', () => {
+  // The source inserts a value at each of these places, so the text around them is searched for in pieces.
+  const insertions = /…|[:;]|\b(?:NAME|ID|CAUSE|CHANGE|COMMIT|OUTCOME)\b|(its original)/;
+  const files = sourceFiles('services', 'shared');
+  const rows = new Page('docs/reference/metrics-and-alerts.md')
+    .tablesUnder('Log lines')
+    .flatMap(([header, ...body]) => (header?.[1] === 'Message' ? body : []));
+  const missing = rows.flatMap(([events = '', messages = '']) => {
+    const names = quoted(events).flatMap((event) => [`'${event}'`, `${event.toUpperCase()}: {`]);
+    const candidates = files.filter(({ text }) => names.some((name) => text.includes(name)));
+    return quoted(messages).filter((message) => {
+      const pieces = message.split(insertions).filter(Boolean);
+      return !candidates.some(({ text }) => pieces.every((piece) => text.includes(piece.trim())));
+    });
   });
+  expect(rows.length).toBeGreaterThan(50);
+  expect(missing).toEqual([]);
+});
 
-  test('lists every wait cause', () => {
-    const causes = Object.keys(WaitCause).filter((name) => !/^UN(SPECIFIED|RECOGNIZED)$/.test(name));
-    expect(new Set(outcomes.namesUnder('Wait causes'))).toEqual(new Set(causes));
-  });
-
-  test('lists every reason for refusing a report', async () => {
-    const refused = (await discoveryServiceMetrics()).find(({ name }) =>
-      name.endsWith('reports_refused_total'),
-    );
-    const documented = outcomes.namesUnder('Refused reports');
-    expect([...labelValues(refused, 'reason')].filter((reason) => !documented.includes(reason))).toEqual([]);
-  });
+test('the table of API errors has the status and the reason of each error that the provisioner creates', async () => {
+  const documented = Object.entries(apiErrors).flatMap(([code, reasons]) =>
+    Object.keys(reasons).map((reason) => `${code} ${reason}`),
+  );
+  const calls = callsOf(
+    ['RpcError', 'ControlError'],
+    sourceFiles('services/provisioner', 'shared/grpc/server'),
+  );
+  const created = (await Promise.all(calls.map(statusAndReason))).filter((each) => each !== undefined);
+  expect(created.length).toBeGreaterThan(50);
+  expect(new Set(created.filter((each) => !documented.includes(each)))).toEqual(
+    // These describe a node's reply or a change's end.
+    new Set([
+      'FAILED_PRECONDITION IDENTITY_MISMATCH',
+      'FAILED_PRECONDITION REPLY_INVALID',
+      'FAILED_PRECONDITION RPC_FAILED',
+      'FAILED_PRECONDITION OPERATOR',
+      'FAILED_PRECONDITION MEMBERS_LATE',
+      'ABORTED SUPERSEDED',
+    ]),
+  );
 });
 
 test.each(await generatedPages())('the generated tables in $path are up to date', ({ current, expected }) => {
@@ -103,34 +132,16 @@ function changelogSections(): string[] {
   return readFileSync('CHANGELOG.md', 'utf8').split(/^## /m).slice(1);
 }
 
-type Metric = MetricObjectWithValues<MetricValue<string>>;
-
-async function provisionerMetrics(): Promise<Metric[]> {
-  const webhooks = [(await Receiver.start()).settings('manual')];
-  const app = await new Site().start(['127.0.0.1:1'], { webhooks });
-  return slipwayMetrics(app.metrics);
-}
-
-function discoveryServiceMetrics(): Promise<Metric[]> {
-  const metrics = new Metrics({ site: 'manual', service: 'discovery' });
-  discoveryMetrics(metrics, { liveCount: 0, configuredCount: 0 }, { watchers: 0 });
-  registerExpiryMetric(metrics, () => undefined);
-  callHomeMetrics(metrics, () => ({ streams: { PROVISIONING: 0, KEEP_OPEN: 0 }, waiting: 0, tunnels: 0 }));
-  return slipwayMetrics(metrics);
-}
-
-async function slipwayMetrics({ registry }: Metrics): Promise<Metric[]> {
-  const all = await registry.getMetricsAsJSON();
-  return all.filter(({ name }) => name.startsWith('slipway_'));
-}
-
-/** Formats a metric as in the manual: `name{label,label}`. */
-function nameWithLabels({ name, values }: Metric): string {
-  const labels = Object.keys(values[0]?.labels ?? {}).filter((label) => !['site', 'le'].includes(label));
-  return labels.length === 0 ? name : `${name}{${labels.join(',')}}`;
-}
-
-function labelValues(metric: Metric | undefined, label: string): Set<string> {
-  const values = (metric?.values ?? []).map(({ labels }) => String(labels[label] ?? ''));
-  return new Set(values.filter((value) => value !== ''));
+/** Returns undefined if the error has no reason, or if its status or reason is computed. */
+async function statusAndReason({ callee, args }: Call): Promise<string | undefined> {
+  if (callee === 'RpcError') {
+    const reason = stringOf(propertiesOf(args[2]).get('reason'));
+    return args[0]?.type === 'MemberExpression' && reason ? `${nameOf(args[0])} ${reason}` : undefined;
+  }
+  const kind = stringOf(args[0]) as ControlErrorKind | undefined;
+  const reason = stringOf(args[1]) as ControlErrorReason | undefined;
+  if (kind === undefined || reason === undefined) return undefined;
+  return await withRpcErrors(() => Promise.reject(new ControlError(kind, reason, ''))).catch(
+    (error: RpcError) => `${statusName(error.code)} ${error.reason}`,
+  );
 }

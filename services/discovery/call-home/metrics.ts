@@ -26,7 +26,7 @@ export interface CallHomeMetrics {
 export function callHomeMetrics(metrics: Metrics, read: () => CallHomeReadings): CallHomeMetrics {
   metrics.gauge({
     name: 'streams',
-    help: 'Call-home streams that have a place, by pool.',
+    help: 'Call-home streams that have a place, by pool: PROVISIONING or KEEP_OPEN.',
     labels: { pool: pools },
     read: (set) => {
       const { streams } = read();
@@ -35,7 +35,7 @@ export function callHomeMetrics(metrics: Metrics, read: () => CallHomeReadings):
   });
   metrics.gauge({
     name: 'streams_waiting',
-    help: 'Call-home nodes that wait for a place in the pool.',
+    help: 'Call-home nodes that wait for a place in a full pool.',
     read: () => read().waiting,
   });
   metrics.gauge({ name: 'tunnels', help: 'Open tunnels to call-home nodes.', read: () => read().tunnels });
@@ -50,7 +50,7 @@ export function callHomeMetrics(metrics: Metrics, read: () => CallHomeReadings):
   });
   const lost = metrics.counter({
     name: 'streams_lost_total',
-    help: 'Call-home streams that broke or missed their heartbeats.',
+    help: 'Call-home streams that broke or missed their heartbeats. A steady rise means that a NAT or proxy closes idle connections, so lower heartbeat_interval.',
   });
   const opened = metrics.counter({
     name: 'tunnels_opened_total',
@@ -58,7 +58,7 @@ export function callHomeMetrics(metrics: Metrics, read: () => CallHomeReadings):
   });
   const tunnelsRefused = metrics.counter({
     name: 'tunnels_refused_total',
-    help: 'Refused requests for a tunnel, by reason.',
+    help: 'Refused requests for a tunnel, by reason. A provisioner repeats its request while a node reconnects.',
     labels: { reason: tunnelRefusals },
   });
   return {

@@ -1,8 +1,10 @@
 // Reports and announcements. An announcement is a boot's claim to an identity, from a report or a probe response.
 
+import type { HandshakeFailure } from '../../../shared/grpc/server/handshake-watcher.js';
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { CheckIn } from '../../../shared/model/check-in.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import type { reportRefusals } from '../../../shared/refusals/reasons.js';
 import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
 import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import type { Boot } from './boot.js';
@@ -74,26 +76,7 @@ export interface Announcement extends Statement {
 }
 
 /** The stable reason codes that are sent to a node when its report is refused. */
-export const refusalReasons = [
-  'ARGUMENT_INVALID',
-  'SIGNATURE_INVALID',
-  'TOKEN_INVALID',
-  'TOKEN_REVOKED',
-  'IDENTITY_NOT_ALLOWED',
-  'KEY_MISMATCH',
-  'KEY_UNKNOWN',
-  'NODE_RETIRED',
-  'RATE_LIMITED',
-  'SOURCE_RATE_LIMITED',
-  'NODES_LIMIT',
-  'SOURCE_NODES_LIMIT',
-  'ADDRESS_REFUSED',
-  'SEQUENCE_STALE',
-  'SEQUENCE_REUSED',
-  'CERTIFICATE_MISMATCH',
-] as const;
-
-export type RefusalReason = (typeof refusalReasons)[number];
+export type RefusalReason = Exclude<keyof typeof reportRefusals, HandshakeFailure['reason'] | 'OVERLOADED'>;
 
 export interface Refused {
   readonly kind: 'REFUSED';

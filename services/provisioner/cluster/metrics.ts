@@ -17,7 +17,7 @@ export function registerClusterMetrics(
 ): (result: ForwardResult) => void {
   metrics.gauge({
     name: 'cluster_members',
-    help: 'Cluster members by state, as of the last heartbeat.',
+    help: 'Cluster members by state, as of the last heartbeat: ACTIVE, STANDBY, LEAVING or DOWN. A single provisioner counts itself.',
     labels: { state: states },
     read: (set) => {
       const { members } = membership.view;
@@ -31,7 +31,7 @@ export function registerClusterMetrics(
   });
   metrics.gauge({
     name: 'cluster_partitions_owned',
-    help: `Partitions that this member owns, out of ${partitionCount}.`,
+    help: 'Partitions that this member owns.',
     read: () => membership.partitions.length,
   });
   metrics.gauge({
@@ -51,7 +51,7 @@ export function registerClusterMetrics(
   });
   const forwarded = metrics.counter({
     name: 'cluster_forwarded_total',
-    help: 'API calls sent to other members, by result.',
+    help: 'API calls sent to other members, by result: ANSWERED or UNREACHABLE.',
     labels: { result: ['ANSWERED', 'UNREACHABLE'] },
   });
   return (result) => forwarded.inc({ result });

@@ -1,8 +1,11 @@
 // The error for a rejected or failed operator request. The API maps its kind to a gRPC status.
 
+import type { AgentReason } from '../../../shared/grpc/reasons.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import type { ApiErrorReason } from './api-errors.js';
 import type { Binding } from './binding.js';
 import { retiredMessage } from './binding.js';
+import type { FailureReason } from './outcome.js';
 
 export type ControlErrorKind =
   /** The host is unknown and the request has no address. */
@@ -19,6 +22,12 @@ export type ControlErrorKind =
   /** Another provisioner or site is working on the node. */
   | 'CONTENDED';
 
+/** These end or delay a change in the background, so no call fails with them. */
+type ChangeReason = 'OPERATOR' | 'MEMBERS_LATE' | 'SUPERSEDED';
+
+/** A command that calls a node passes on the reason of that call's failure. */
+export type ControlErrorReason = ApiErrorReason | FailureReason | AgentReason | ChangeReason;
+
 export interface ControlErrorOptions extends ErrorOptions {
   /** The delay after which a retry may succeed. */
   readonly retryAfterMs?: number | undefined;
@@ -29,10 +38,15 @@ export class ControlError extends Error {
   override readonly name = 'ControlError';
   readonly kind: ControlErrorKind;
   /** Stable code that clients can match on. */
-  readonly reason: string;
+  readonly reason: ControlErrorReason;
   readonly retryAfterMs: number | undefined;
 
-  constructor(kind: ControlErrorKind, reason: string, message: string, options: ControlErrorOptions = {}) {
+  constructor(
+    kind: ControlErrorKind,
+    reason: ControlErrorReason,
+    message: string,
+    options: ControlErrorOptions = {},
+  ) {
     super(message, options);
     this.kind = kind;
     this.reason = reason;

@@ -34,7 +34,8 @@ export function toControlError(identity: Identity, failure: CallFailure, outcome
   }
   // Pass on the agent's reason but not its status code: the operator would take UNAUTHENTICATED for a problem with
   // their own certificate.
-  if (parseAgentReason(reason) !== undefined) return new ControlError('NOT_NOW', reason, message);
+  const agentReason = parseAgentReason(reason);
+  if (agentReason !== undefined) return new ControlError('NOT_NOW', agentReason, message);
   if (code === 'UNAVAILABLE' || code === 'DEADLINE_EXCEEDED') {
     return new ControlError(
       'UNREACHABLE',

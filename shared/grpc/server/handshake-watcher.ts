@@ -6,10 +6,8 @@ import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../async/clock.js';
 import { unmapIp } from '../../net/addresses.js';
 
-export const handshakeFailureReasons = ['HANDSHAKE_FAILED', 'PROTOCOL_MISMATCH', 'PROXY_HEADER'] as const;
-
 export interface HandshakeFailure {
-  readonly reason: (typeof handshakeFailureReasons)[number];
+  readonly reason: 'HANDSHAKE_FAILED' | 'PROTOCOL_MISMATCH' | 'PROXY_HEADER';
   readonly peerIp: string;
   readonly message: string;
   /** The peer closed the connection without a TLS alert, as a client does that only fetches the certificates. */

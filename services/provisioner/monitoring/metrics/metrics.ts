@@ -72,7 +72,7 @@ export function createMeters(metrics: Metrics): Meters {
   });
   const rpcErrors = metrics.counter({
     name: 'rpc_errors_total',
-    help: 'Failed node RPC attempts, by status code.',
+    help: 'Failed node RPC attempts, by gRPC status.',
     labels: { rpc: keys(rpcs), code: keys(codes) },
   });
   const helperDuration = metrics.histogram({
@@ -146,7 +146,7 @@ export function registerGauges(metrics: Metrics, state: GaugeSources): void {
   });
   metrics.gauge({
     name: 'hosts',
-    help: 'Known hosts by state.',
+    help: 'Hosts by state: QUEUED, RUNNING, HELD or BACKING_OFF.',
     labels: { state: hostStates },
     read: (set) => {
       const { hosts } = state.scheduler();
@@ -172,7 +172,7 @@ export function registerGauges(metrics: Metrics, state: GaugeSources): void {
   registerEventLogMetrics(metrics, () => state.eventLog());
   metrics.gauge({
     name: 'credential_expiry_seconds',
-    help: 'Seconds until a credential expires; negative if expired, +Inf if not configured or without expiry.',
+    help: 'Seconds until tls, signing_token or node_ca expires; negative if expired, +Inf if not configured or without expiry.',
     labels: { name: credentialNames },
     read: (set) => {
       const expiry = state.credentialExpiry();

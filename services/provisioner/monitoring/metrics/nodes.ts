@@ -85,7 +85,7 @@ export function createNodeMetrics(options: NodeMetricsOptions): NodeMetrics {
   });
   metrics.gauge({
     name: 'nodes_by_condition',
-    help: 'Confirmed nodes that check in, by how their installation compares with what the site would deliver.',
+    help: 'Confirmed nodes that check in, by how their installation compares with what the site would deliver: CURRENT, OUTDATED, MODIFIED or UNKNOWN.',
     labels: { condition: nodeConditions },
     read: (set) => {
       const counts = current().conditions;
@@ -94,7 +94,7 @@ export function createNodeMetrics(options: NodeMetricsOptions): NodeMetrics {
   });
   metrics.gauge({
     name: 'nodes_not_current',
-    help: 'Outdated and unknown nodes that have checked in within two hours, by reason.',
+    help: 'Nodes that have checked in within two hours and are not current, by reason: OUTDATED, PROFILE_LOST or CONDITION_UNKNOWN.',
     labels: { reason: driftReasons },
     read: (set) => {
       const counts = current().drift;
@@ -122,7 +122,7 @@ export function createNodeMetrics(options: NodeMetricsOptions): NodeMetrics {
 function updateCounter(metrics: Metrics): EventSink['publish'] {
   const updates = metrics.counter({
     name: 'updates_total',
-    help: 'Updates and renewals that have ended, by result.',
+    help: 'Each UPDATE or RENEWAL that has ended, by result: CONFIRMED, UNCHANGED, FAILED, ROLLBACK_FAILED, or WITHDRAWN if the cause lay with the site or an operator.',
     labels: {
       kind: ['UPDATE', 'RENEWAL'],
       result: ['CONFIRMED', 'UNCHANGED', 'FAILED', 'ROLLBACK_FAILED', 'WITHDRAWN'],

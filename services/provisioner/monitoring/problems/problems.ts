@@ -205,7 +205,7 @@ function operatorProblems({ operators = [], expiries }: ProblemSources, now: num
   const others = all.length - maxOperatorProblems;
   return [
     ...all.slice(0, maxOperatorProblems).flatMap(({ subject, message, severity, word }) => {
-      const advice = siteOwnFiles.has(word) ? renewOwnAdvice : problemKinds.OPERATOR_EXPIRY[1];
+      const advice = siteOwnFiles.has(word) ? renewOwnAdvice : problemKinds.OPERATOR_EXPIRY.advice;
       return problem('OPERATOR_EXPIRY', subject, message, {
         severity,
         advice: advice.replaceAll('NAME', siteOwnFiles.get(word) ?? word),
@@ -366,7 +366,7 @@ function settingsProblems({ membership, peerSettings }: ProblemSources): FoundPr
 
 /** The message has no exact count, so that the status of a cluster can merge the members' problems. */
 function sizeProblems({ sizes = [] }: ProblemSources): FoundProblem[] {
-  return sizes.flatMap(({ subject, name, used, limit, advice = problemKinds.SIZE_LIMIT[1] }) => {
+  return sizes.flatMap(({ subject, name, used, limit, advice = problemKinds.SIZE_LIMIT.advice }) => {
     const percent = Math.floor((100 * used) / limit);
     if (percent < sizePercents.WARNING) return [];
     const severity = percent < sizePercents.URGENT ? 'WARNING' : 'URGENT';
@@ -391,6 +391,6 @@ function problem(
   message: string | false | undefined,
   overrides: Partial<FoundProblem> = {},
 ): FoundProblem[] {
-  const [severity, advice] = problemKinds[kind];
+  const { severity, advice } = problemKinds[kind];
   return message ? [{ kind, subject, severity, message, advice, ...overrides }] : [];
 }

@@ -52,7 +52,8 @@ export function sizeLimits(sources: SizeSources): SizeLimit[] {
       name: 'revoked tokens',
       used: sources.revokedTokens,
       limit: maxRevocations,
-      advice: 'List further tokens in the `revoked_tokens` file.',
+      advice:
+        'List further tokens in the `revoked_tokens` file. At the limit, the provisioner stores no more.',
     },
     ...operatorLimits(sources),
   ];
@@ -83,7 +84,8 @@ function nameLimits({ member, share, maxCount, records, bindings }: SizeSources)
       name: `names (${owner}discovery's bindings)`,
       used: bindings,
       limit: Math.ceil(maxDiscoveryBindings * share),
-      advice: 'Run `slipway identity forget` for unused names, or put further nodes in a second site.',
+      advice:
+        'Run `slipway identity forget` for unused names, or put further nodes in a second site. At the limit, discovery evicts the oldest binding from its memory.',
     },
   ];
 }

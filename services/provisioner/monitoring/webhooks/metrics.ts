@@ -10,34 +10,36 @@ export function registerWebhookMetrics(
   names: readonly string[],
   webhooks: () => readonly Webhook[],
 ): (name: string) => DeliveryObserver {
-  const gauge = (name: string, help: string, read: (webhook: Webhook) => number) =>
-    metrics.gauge({
-      name,
-      help,
-      labels: { webhook: names },
-      read: (set) => {
-        for (const each of webhooks()) if (each.isDelivering) set({ webhook: each.name }, read(each));
-      },
-    });
-  gauge('webhook_delivering', '1 if this provisioner delivers the webhook, otherwise 0.', () => 1);
-  gauge(
-    'webhook_lag_events',
-    "Log entries after the webhook's cursor, before filtering.",
-    (webhook) => webhook.status().lagEvents,
-  );
-  gauge(
-    'webhook_lag_seconds',
-    'Age of the oldest event that is waiting for delivery.',
-    (webhook) => webhook.status().lagMs / 1000,
-  );
+  const ofDelivering =
+    (read: (webhook: Webhook) => number) => (set: (labels: { webhook: string }, value: number) => void) => {
+      for (const each of webhooks()) if (each.isDelivering) set({ webhook: each.name }, read(each));
+    };
+  metrics.gauge({
+    name: 'webhook_delivering',
+    help: '1 if this provisioner delivers the webhook, otherwise 0. Only the delivering member reports a lag.',
+    labels: { webhook: names },
+    read: ofDelivering(() => 1),
+  });
+  metrics.gauge({
+    name: 'webhook_lag_events',
+    help: "Log entries after the webhook's cursor, before filtering.",
+    labels: { webhook: names },
+    read: ofDelivering((webhook) => webhook.status().lagEvents),
+  });
+  metrics.gauge({
+    name: 'webhook_lag_seconds',
+    help: 'Age of the oldest event that is waiting for delivery.',
+    labels: { webhook: names },
+    read: ofDelivering((webhook) => webhook.status().lagMs / 1000),
+  });
   const requests = metrics.counter({
     name: 'webhook_requests_total',
-    help: 'Webhook delivery attempts, by result.',
+    help: 'Webhook delivery attempts, by result: DELIVERED, REJECTED or NO_RESPONSE.',
     labels: { webhook: names, result: ['DELIVERED', 'REJECTED', 'NO_RESPONSE'] },
   });
   const events = metrics.counter({
     name: 'webhook_events_total',
-    help: 'Events that a webhook delivered or an operator skipped. A delivered gap counts once, as GAP.',
+    help: 'Events that a webhook DELIVERED or an operator SKIPPED. A delivered gap counts once, as GAP.',
     labels: { webhook: names, result: ['DELIVERED', 'SKIPPED', 'GAP'] },
   });
   return (webhook) => ({

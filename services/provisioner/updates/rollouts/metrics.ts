@@ -16,11 +16,11 @@ export async function reportRollouts(
 ): Promise<void> {
   const stopped = metrics.gauge({
     name: 'rollouts_stopped',
-    help: 'Stopped rollouts whose work is still left to do.',
+    help: 'Stopped rollouts whose work is still left to do. Each member reports the whole site.',
   });
   const failed = metrics.gauge({
     name: 'rollouts_with_failed_profile',
-    help: 'Rollouts that failed with a profile that new machines still receive.',
+    help: 'Rollouts that failed with a profile that new machines still receive. Each member reports the whole site.',
   });
   await repeat({ clock, signal }, { everyMs: refreshMs }, async () => {
     // The store logs its own outages, during which the last values stay.

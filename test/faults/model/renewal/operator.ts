@@ -158,6 +158,6 @@ export class Operator {
   }
 }
 
-function ownerError(reason: string): ControlError {
+function ownerError(reason: 'NO_OWNER' | 'OWNER_LOST'): ControlError {
   return new ControlError('UNREACHABLE', reason, "the node's owner does not answer");
 }

@@ -40,11 +40,17 @@ export const NodeState = {
   AWAITING_CONFIRMATION: 3,
   /** CONFIRMED - The node reported that it started with its configuration. */
   CONFIRMED: 4,
-  /** FAILED - The last attempt failed. The record's reason gives the cause. */
+  /**
+   * FAILED - The last attempt failed, and the record's reason gives the cause. The node is retried at its next sighting, or
+   * after its backoff.
+   */
   FAILED: 5,
-  /** DEFERRED - The helper or the node requested a later attempt. */
+  /**
+   * DEFERRED - A profile, the helper or the node requested a later attempt, the certificate signer is unavailable, or the node
+   * cannot be enrolled yet, for example because it needs an approval.
+   */
   DEFERRED: 6,
-  /** SHUT_DOWN - The helper or an operator stopped the node's agent, or the name is retired (reason NODE_RETIRED). */
+  /** SHUT_DOWN - The helper or an operator stopped the node's agent, or the name is retired (reason `NODE_RETIRED`). */
   SHUT_DOWN: 7,
   /** REFUSED - The helper or a profile refused the node. It is asked again after a backoff. */
   REFUSED: 8,
@@ -73,13 +79,19 @@ export namespace NodeState {
 export const NodeCondition = {
   /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: 0,
-  /** CURRENT - An update would change nothing. */
+  /**
+   * CURRENT - An update would change nothing. A node that the helper configured is current if it still has its last delivery,
+   * because only a plan calls the helper again.
+   */
   CURRENT: 1,
   /** OUTDATED - An update would change a file or replace a credential. */
   OUTDATED: 2,
   /** MODIFIED - The only differences are files that were edited or deleted on the node. Only a forced update restores them. */
   MODIFIED: 3,
-  /** UNKNOWN - The installation cannot be compared, for example because the store has no record of it. */
+  /**
+   * UNKNOWN - The installation cannot be compared, for example because the store has no record of it, or the node may no longer
+   * have it.
+   */
   UNKNOWN: 4,
   UNRECOGNIZED: -1,
 } as const;

@@ -118,31 +118,51 @@ export namespace Step {
 export const Outcome = {
   /** UNSPECIFIED - The run has not finished. */
   UNSPECIFIED: 0,
-  /** PROVISIONED - The node was configured and restarted. */
+  /**
+   * PROVISIONED - The node was configured and restarted. The host is held for `hold`, but a later boot in provisioning mode is queued
+   * at once.
+   */
   PROVISIONED: 1,
-  /** UPGRADED - The node was upgraded, and restarts in provisioning mode. */
+  /**
+   * UPGRADED - The node restarts on a new version in provisioning mode, or may do so if its reply was lost. The host is released,
+   * and the old boot is ignored for 60 s.
+   */
   UPGRADED: 2,
-  /** SHUT_DOWN - The node was stopped at the helper's request. */
+  /** SHUT_DOWN - The node was stopped at the helper's request. The host is held for `hold`. */
   SHUT_DOWN: 3,
   /**
-   * DEFERRED - The helper or the node requested a later attempt, the node cannot be enrolled yet, or the certificate signer is
-   * unavailable.
+   * DEFERRED - A profile, the helper or the node requested a later attempt, the node cannot be enrolled yet, or the certificate
+   * signer is unavailable. The host is released, or backs off for the requested time, up to 24 h.
    */
   DEFERRED: 4,
-  /** UPGRADE_FAILED - The node could not be upgraded, and the upgrade was not optional. */
+  /**
+   * UPGRADE_FAILED - The node could not be upgraded, and the upgrade was not optional. The host is held for 60 s after a first failure,
+   * and otherwise treated as for `FAILED`.
+   */
   UPGRADE_FAILED: 5,
-  /** FAILED - The run failed. Its reason gives the cause. */
+  /**
+   * FAILED - The run failed. Its reason gives the cause. The host is released after the first two consecutive failures, and then
+   * backs off.
+   */
   FAILED: 6,
-  /** SKIPPED_STALE - The host's last sighting was too old to act on. */
+  /** SKIPPED_STALE - The node was not sighted for two intervals, or waits for a call-home stream. The host is released. */
   SKIPPED_STALE: 7,
-  /** SUPERSEDED - The node rebooted during the run, or another provisioner took over the node with a higher fence. */
+  /**
+   * SUPERSEDED - The node rebooted during the run, or another provisioner took over the node with a higher fence. A reboot counts as
+   * a failure, and the host returns to the tail of the queue once the new boot is sighted. After a takeover, the host
+   * is held for 60 s.
+   */
   SUPERSEDED: 8,
   /**
-   * CANCELLED - The run was cancelled before it sent Configure, its point of no return. This does not count as a
-   * failure of the host.
+   * CANCELLED - The run was cancelled before it sent Configure, its point of no return. This does not count as a failure of the
+   * host. If the message is `STOPPING` or `RELEASED`, the host is released. If it is `PAUSED`, `BREAKER`, `HANDOVER` or
+   * `NO_LEASE`, the host is queued again, normally at the head.
    */
   CANCELLED: 9,
-  /** REFUSED - The helper or a profile refused the node. The reason is NODE_REFUSED, and the message explains it. */
+  /**
+   * REFUSED - The helper or a profile refused the node. The reason is `NODE_REFUSED`, and the message explains it. The host backs
+   * off from the first refusal, or for the requested time.
+   */
   REFUSED: 10,
   UNRECOGNIZED: -1,
 } as const;

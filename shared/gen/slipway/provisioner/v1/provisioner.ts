@@ -33,31 +33,31 @@ export const protobufFileName = "slipway/provisioner/v1/provisioner.proto";
 export const WaitCause = {
   /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: 0,
-  /** TURN - Queued: other hosts are ahead of it in the queue. */
+  /** TURN - The host is queued, and waits for one of the provisioner's `workers`. */
   TURN: 1,
-  /** PAUSED - An operator has paused the provisioner. */
+  /** PAUSED - An operator has paused the provisioner. `slipway resume` ends the pause. */
   PAUSED: 2,
   /** NOT_LEADER - This cluster member has no valid lease, usually because it cannot reach the database. */
   NOT_LEADER: 3,
-  /** BREAKER - The helper's circuit breaker is open. */
+  /** BREAKER - The helper's circuit breaker is open. Runs resume by themselves once the helper works again. */
   BREAKER: 4,
-  /** HOLD - The host's hold has not expired. */
+  /** HOLD - The host's hold has not expired. `slipway provision` ends it. */
   HOLD: 5,
-  /** BACKOFF - The host is backing off after failures or a provision loop. */
+  /** BACKOFF - The host is backing off after failures or a provision loop. `slipway provision` ends the backoff. */
   BACKOFF: 6,
-  /** DEFERRED - The helper or the node requested a delay. */
+  /** DEFERRED - The helper or the node requested a delay. `slipway provision` ends it. */
   DEFERRED: 7,
-  /** SIGHTING - The host is waiting for its next sighting. */
+  /** SIGHTING - The host is waiting for its next sighting. `slipway nodes` shows whether discovery sees the node. */
   SIGHTING: 8,
   /** NODE - The run is waiting for the node to reply, or to retry a call. */
   NODE: 9,
-  /** HELPER_SLOT - The run is waiting because the helper's concurrency limit is reached. */
+  /** HELPER_SLOT - The run is waiting because the limit `helper_concurrency` is reached. */
   HELPER_SLOT: 10,
   /** HELPER - The run is waiting for the helper's reply. */
   HELPER: 11,
-  /** CREDENTIALS - The run is waiting for usable signing credentials. */
+  /** CREDENTIALS - The run is waiting for usable signing credentials, or for the certificate signer. */
   CREDENTIALS: 12,
-  /** CONFIRMATION - The node has not yet confirmed its configuration. */
+  /** CONFIRMATION - The node has not yet confirmed its configuration. It must be able to reach discovery for that. */
   CONFIRMATION: 13,
   UNRECOGNIZED: -1,
 } as const;

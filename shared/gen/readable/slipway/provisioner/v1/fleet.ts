@@ -22,11 +22,17 @@ export const NodeState = {
   AWAITING_CONFIRMATION: "AWAITING_CONFIRMATION",
   /** CONFIRMED - The node reported that it started with its configuration. */
   CONFIRMED: "CONFIRMED",
-  /** FAILED - The last attempt failed. The record's reason gives the cause. */
+  /**
+   * FAILED - The last attempt failed, and the record's reason gives the cause. The node is retried at its next sighting, or
+   * after its backoff.
+   */
   FAILED: "FAILED",
-  /** DEFERRED - The helper or the node requested a later attempt. */
+  /**
+   * DEFERRED - A profile, the helper or the node requested a later attempt, the certificate signer is unavailable, or the node
+   * cannot be enrolled yet, for example because it needs an approval.
+   */
   DEFERRED: "DEFERRED",
-  /** SHUT_DOWN - The helper or an operator stopped the node's agent, or the name is retired (reason NODE_RETIRED). */
+  /** SHUT_DOWN - The helper or an operator stopped the node's agent, or the name is retired (reason `NODE_RETIRED`). */
   SHUT_DOWN: "SHUT_DOWN",
   /** REFUSED - The helper or a profile refused the node. It is asked again after a backoff. */
   REFUSED: "REFUSED",
@@ -55,13 +61,19 @@ export namespace NodeState {
 export const NodeCondition = {
   /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: "UNSPECIFIED",
-  /** CURRENT - An update would change nothing. */
+  /**
+   * CURRENT - An update would change nothing. A node that the helper configured is current if it still has its last delivery,
+   * because only a plan calls the helper again.
+   */
   CURRENT: "CURRENT",
   /** OUTDATED - An update would change a file or replace a credential. */
   OUTDATED: "OUTDATED",
   /** MODIFIED - The only differences are files that were edited or deleted on the node. Only a forced update restores them. */
   MODIFIED: "MODIFIED",
-  /** UNKNOWN - The installation cannot be compared, for example because the store has no record of it. */
+  /**
+   * UNKNOWN - The installation cannot be compared, for example because the store has no record of it, or the node may no longer
+   * have it.
+   */
   UNKNOWN: "UNKNOWN",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;

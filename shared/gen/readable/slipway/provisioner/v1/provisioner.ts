@@ -15,31 +15,31 @@ import type { SiteProblems } from "./problems.js";
 export const WaitCause = {
   /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: "UNSPECIFIED",
-  /** TURN - Queued: other hosts are ahead of it in the queue. */
+  /** TURN - The host is queued, and waits for one of the provisioner's `workers`. */
   TURN: "TURN",
-  /** PAUSED - An operator has paused the provisioner. */
+  /** PAUSED - An operator has paused the provisioner. `slipway resume` ends the pause. */
   PAUSED: "PAUSED",
   /** NOT_LEADER - This cluster member has no valid lease, usually because it cannot reach the database. */
   NOT_LEADER: "NOT_LEADER",
-  /** BREAKER - The helper's circuit breaker is open. */
+  /** BREAKER - The helper's circuit breaker is open. Runs resume by themselves once the helper works again. */
   BREAKER: "BREAKER",
-  /** HOLD - The host's hold has not expired. */
+  /** HOLD - The host's hold has not expired. `slipway provision` ends it. */
   HOLD: "HOLD",
-  /** BACKOFF - The host is backing off after failures or a provision loop. */
+  /** BACKOFF - The host is backing off after failures or a provision loop. `slipway provision` ends the backoff. */
   BACKOFF: "BACKOFF",
-  /** DEFERRED - The helper or the node requested a delay. */
+  /** DEFERRED - The helper or the node requested a delay. `slipway provision` ends it. */
   DEFERRED: "DEFERRED",
-  /** SIGHTING - The host is waiting for its next sighting. */
+  /** SIGHTING - The host is waiting for its next sighting. `slipway nodes` shows whether discovery sees the node. */
   SIGHTING: "SIGHTING",
   /** NODE - The run is waiting for the node to reply, or to retry a call. */
   NODE: "NODE",
-  /** HELPER_SLOT - The run is waiting because the helper's concurrency limit is reached. */
+  /** HELPER_SLOT - The run is waiting because the limit `helper_concurrency` is reached. */
   HELPER_SLOT: "HELPER_SLOT",
   /** HELPER - The run is waiting for the helper's reply. */
   HELPER: "HELPER",
-  /** CREDENTIALS - The run is waiting for usable signing credentials. */
+  /** CREDENTIALS - The run is waiting for usable signing credentials, or for the certificate signer. */
   CREDENTIALS: "CREDENTIALS",
-  /** CONFIRMATION - The node has not yet confirmed its configuration. */
+  /** CONFIRMATION - The node has not yet confirmed its configuration. It must be able to reach discovery for that. */
   CONFIRMATION: "CONFIRMATION",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
