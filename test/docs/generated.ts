@@ -7,12 +7,13 @@ import * as z from 'zod';
 import { projectRoot } from '../../cli/files/project-root.js';
 import { profilesSchema } from '../../services/provisioner/content/profiles/schema.js';
 import { agentRegions } from './agent.js';
+import { clientRegions } from './client.js';
 import { commandRegions } from './commands.js';
 import { findingRegions } from './findings.js';
 import type { Regions } from './markdown.js';
-import { callLimitRegions, roleRegions } from './rpcs.js';
-import { clientRegions } from './client.js';
 import { mockNodeRegions } from './mock-node.js';
+import { monitoringRegions } from './monitoring.js';
+import { callLimitRegions, roleRegions } from './rpcs.js';
 import { settingRegions } from './settings.js';
 import { siteRegions } from './site.js';
 
@@ -36,6 +37,7 @@ export async function generatedPages(): Promise<GeneratedPage[]> {
     markdownPage('docs/reference/client.md', clientRegions()),
     markdownPage('docs/reference/mock-node.md', mockNodeRegions()),
     markdownPage('docs/reference/site.md', siteRegions()),
+    markdownPage('docs/reference/metrics-and-alerts.md', await monitoringRegions()),
     schemaPage(),
   ];
 }

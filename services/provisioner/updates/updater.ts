@@ -11,7 +11,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.js';
 import { awaitsProof, yieldsToRenewals } from '../model/agent-upgrade.js';
 import type { Binding } from '../model/binding.js';
-import { ControlError, refuseIfRetired } from '../model/control-error.js';
+import { ControlError, type ControlErrorReason, refuseIfRetired } from '../model/control-error.js';
 import type { UpdateRequest } from '../model/event.js';
 import { failedUpdateOf } from '../model/failed-update.js';
 import type { HostEvent, ProvisionedEvent, SightedNode } from '../model/node-event.js';
@@ -86,7 +86,7 @@ export class Updater {
     const record = records.get(identity);
     const binding = bindingOf(identity);
     refuseIfRetired(identity, binding);
-    const refuse = (reason: string, why: string) =>
+    const refuse = (reason: ControlErrorReason, why: string) =>
       new ControlError('NOT_NOW', reason, `cannot update ${identity}: ${why}`);
     if (record === undefined)
       throw new ControlError(

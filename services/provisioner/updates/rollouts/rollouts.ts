@@ -303,7 +303,7 @@ export class Rollouts {
 
   async #checkMayRun(hasEditedNode: boolean): Promise<void> {
     const { store } = this.#context;
-    if (hasEditedNode) throw new ControlError('NOT_NOW', profilesChanged.reason, profilesChanged.message);
+    if (hasEditedNode) throw new ControlError('NOT_NOW', 'PROFILES_CHANGED', profilesChanged.message);
     if ((await store.list()).filter(isActive).length < maxActive) return;
     const message = `${maxActive} rollouts are running; wait for one, or stop one with "slipway rollout stop ID"`;
     throw new ControlError('QUEUE_FULL', 'ROLLOUTS_LIMIT', message);
