@@ -54,6 +54,9 @@ import { checkSecretsDirectory, publishingWarnings } from './settings/publishing
 import { webhooksField, webhookWarnings } from './settings/webhooks.js';
 import { readDigestKeyFile } from './updates/deliveries/digest-key.js';
 
+/** The entries of `expiry_files`. @limit credentials A configuration error. */
+const maxExpiryFiles = 100;
+
 const common = commonFields({ listen: '0.0.0.0:7420', monitorPort: 7421 });
 
 const fields = {
@@ -226,7 +229,7 @@ const fields = {
         'content stays in use.',
     ),
   expiry_files: listOf(path())
-    .max(100, 'expected at most 100 files')
+    .max(maxExpiryFiles, `expected at most ${maxExpiryFiles} files`)
     .default([])
     .describe(
       'Further files, each with PEM certificates or a JWT, whose expiry is reported. They are read ' +

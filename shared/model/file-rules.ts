@@ -16,6 +16,9 @@ function bounded<T>(schema: z.ZodType<T>, maxBytes: number) {
     .catch(undefined);
 }
 
+/** The settings that an agent reports. @limit agent A plan says that their effects are not known. */
+const maxRulesBytes = 16_384;
+
 export const fileRulesSchema = bounded(
   z.object({
     configDir: text,
@@ -25,11 +28,17 @@ export const fileRulesSchema = bounded(
     nodeHooks: z.boolean(),
     links,
   }),
-  16_384,
+  maxRulesBytes,
 );
 
-/** The limit leaves room for the credentials in a check-in. */
-export const fileOriginsSchema = bounded(z.object({ restorable: texts, permanent: texts, links }), 2_048);
+// The limit leaves room for the credentials in a check-in.
+/** The list of replaced files that an agent reports. @limit agent A plan says that their effects are not known. */
+const maxOriginsBytes = 2_048;
+
+export const fileOriginsSchema = bounded(
+  z.object({ restorable: texts, permanent: texts, links }),
+  maxOriginsBytes,
+);
 
 export type FileRules = NonNullable<z.output<typeof fileRulesSchema>>;
 export type FileOrigins = NonNullable<z.output<typeof fileOriginsSchema>>;

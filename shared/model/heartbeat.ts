@@ -22,7 +22,14 @@ export interface HeartbeatReply {
   readonly uptimeMs: number;
 }
 
-export const heartbeatLimits = { lineageIds: 64, idLength: 64 } as const;
+export const heartbeatLimits = {
+  /**
+   * The IDs in the lineage of a provisioner's store: its own, and one for each restore.
+   * @limit runs The lineage drops its oldest restores.
+   */
+  lineageIds: 64,
+  idLength: 64,
+} as const;
 
 /** Discovery forgets a provisioner after this long without a heartbeat. */
 export const heartbeatTtlMs = 10_000;

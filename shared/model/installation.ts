@@ -100,7 +100,9 @@ export interface WithServiceProblems {
 /** Stands for the node's own `hooks` among services. It is not a valid name of a service. */
 export const nodeHooksName = '(node)';
 
+/** The edited files that a check-in lists. @limit agent The others are only counted. */
 export const maxModifiedPaths = 20;
+/** The services with a finding that a node reports. @limit agent The oldest are omitted. */
 export const maxUnstoppedServices = 16;
 
 export interface NamedCertificate {

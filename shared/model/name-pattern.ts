@@ -1,6 +1,7 @@
 // Globs for node identities and DNS names: `*` matches any text, including dots, `?` one character, and `[0-9a]`
 // one of a set. Case is ignored.
 
+/** The characters of one name pattern in a token, a join rule or a profile. @limit all The pattern is rejected. */
 const maxLength = 253;
 
 const elementPattern = /\[[^\]]*\]|./gs;

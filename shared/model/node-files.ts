@@ -35,14 +35,25 @@ export interface NamedSecret {
 }
 
 /** The limits of {@link SecretUse.values}. */
-const maxSecretValues = { count: 256, bytes: 256 * 1_024 };
+const maxSecretValues = {
+  /**
+   * The secret values that an agent receives at once, for [masking](agent.md#hooks-and-secrets).
+   * @limit agent The agent does not receive the values, so only the provisioner masks them.
+   */
+  count: 256,
+  /**
+   * The total size of the secret values that an agent receives at once, for masking.
+   * @limit agent The agent does not receive the values, so only the provisioner masks them.
+   */
+  totalBytes: 256 * 1_024,
+};
 
 /** Returns true if the list is within the limits of `configurations` Configure calls. */
 export function fitsSecretLimits(secrets: readonly NamedSecret[], configurations = 1): boolean {
   if (secrets.length > configurations * maxSecretValues.count) return false;
   if (secrets.some(({ name }) => !secretNamePattern.test(name))) return false;
   const bytes = secrets.reduce((sum, { value }) => sum + Buffer.byteLength(value.reveal()), 0);
-  return bytes <= configurations * maxSecretValues.bytes;
+  return bytes <= configurations * maxSecretValues.totalBytes;
 }
 
 /** A broken rule. The description never contains file content. */
@@ -54,7 +65,15 @@ export interface FileViolation {
 
 export const defaultFileMode = 0o644;
 export const defaultDirectoryMode = 0o755;
+/**
+ * The files that one node receives, and separately its directories, and the files in one directory source.
+ * @limit profiles The profiles, the helper's reply or the Configure call are rejected.
+ */
 export const maxFiles = 1_000;
+/**
+ * A source file, or all files that one node receives.
+ * @limit profiles The profiles, the helper's reply or the Configure call are rejected.
+ */
 export const maxFilesBytes = 16 * 2 ** 20;
 
 const maxPathBytes = 1_024;

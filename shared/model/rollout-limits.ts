@@ -1,10 +1,22 @@
 // The sizes of a rollout's requests, which the provisioner and its clients share.
 
-export const maxRolloutRequestBytes: number = 16 << 20;
+/**
+ * A StartRollout, PlanChange or ApplyChange request.
+ * @limit rollouts `RESOURCE_EXHAUSTED`, `REQUEST_TOO_LARGE`. For a larger rollout, use UploadRollout.
+ */
+export const maxRolloutRequestBytes = 16 << 20;
 
-/** The nodes in each UploadRollout request but the last. It is a multiple of the size of a stored page. */
+// A multiple of the size of a stored page.
+/**
+ * The nodes in one UploadRollout request. Each part but the last must have exactly this number.
+ * @limit rollouts `INVALID_ARGUMENT`.
+ */
 export const nodesPerPart = 10_000;
 
+/**
+ * The nodes that one rollout changes at once. It can select the whole site.
+ * @limit rollouts `INVALID_ARGUMENT`. A percentage is reduced to the limit.
+ */
 export const maxBatchSize = 1_000;
 
 export type BatchSize = { readonly nodes: number } | { readonly percent: number };

@@ -3,7 +3,8 @@
 export const secretNamePattern = /^\w[\w.-]{0,252}$/;
 export const secretNameRule = 'up to 253 letters, digits, "_", "." and "-", not starting with "." or "-"';
 
-/** An encrypted value must fit in one entry of the keyed store. */
+// An encrypted value must fit in one entry of the keyed store.
+/** A secret's value in the store. @limit profiles The value is rejected. */
 export const maxStoredSecretBytes = 128 * 1_024;
 
 export interface SecretAddress {

@@ -62,8 +62,10 @@ export interface RefusalList {
   readonly unavailable: readonly string[];
 }
 
-/** The limit is per reason, so that a flood of one kind does not evict the others. */
+// The limit is per reason, so that a flood of one kind does not evict the others.
+/** The nodes for each reason that `slipway nodes --refused` lists. @limit all The oldest is evicted. */
 const maxNodesPerReason = 1000;
+/** The age of a refusal that `slipway nodes --refused` lists. @limit all It is no longer listed. */
 const retentionMs = 3_600_000;
 const maxMessageBytes = 512;
 

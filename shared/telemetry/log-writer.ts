@@ -11,6 +11,10 @@ export interface LogTarget {
   reopen(): void;
 }
 
+/**
+ * The log lines that wait for a stalled reader or a full disk.
+ * @limit all Further lines are dropped, and counted in `slipway_log_lines_dropped_total`.
+ */
 const maxBufferedBytes = 4 << 20;
 
 /** The delay before the next write, if the reader is slow and after any other error. */

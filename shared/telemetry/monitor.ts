@@ -31,13 +31,26 @@ export interface Monitor {
 }
 
 /** Probes and scrapes are brief, so above the limit the busiest address loses its oldest connection. */
-const quota = { connections: 128, bytes: 0 } as const;
+const quota = {
+  /** The connections to a monitor port. @limit all [Eviction](#quotas). */
+  connections: 128,
+  bytes: 0,
+} as const;
 
+/** The pipelined requests on one connection to a monitor port. @limit all The connection is closed. */
 const maxPipelinedRequests = 4;
 
+/** The idle time of a connection to a monitor port. @limit all The connection is closed. */
 const timeoutMs = 30_000;
 
-const serverOptions = { requestTimeout: 10_000, headersTimeout: 10_000, connectionsCheckingInterval: 5000 };
+/** The time to send a request to a monitor port. @limit all The connection is closed. */
+const requestTimeoutMs = 10_000;
+
+const serverOptions = {
+  requestTimeout: requestTimeoutMs,
+  headersTimeout: requestTimeoutMs,
+  connectionsCheckingInterval: 5000,
+};
 
 interface Reply {
   readonly status: number;

@@ -15,7 +15,13 @@ export interface IssuedCertificate {
 }
 
 /** A certificate from the helper can have any content. */
-const limits = { names: 100, nameLength: 253, serialLength: 128 } as const;
+const limits = {
+  /** The names of one certificate in a node record or an event. @limit store The others are omitted. */
+  names: 100,
+  /** The characters of a certificate's name in a node record or an event. @limit store The name is truncated. */
+  nameLength: 253,
+  serialLength: 128,
+} as const;
 
 export function describeX509(
   kind: CredentialKind,

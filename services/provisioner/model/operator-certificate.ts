@@ -29,7 +29,10 @@ export interface ListedOperator extends OperatorCertificate {
   readonly state: OperatorState;
 }
 
-/** How long an expired certificate stays listed, unless its holder relies on it. */
+/**
+ * The time after its expiry for which an operator's certificate stays listed.
+ * @limit credentials It is dropped from the list, unless it is still a problem.
+ */
 export const listedAfterExpiryMs = 7 * 86_400_000;
 
 /** Returns the stored key. It covers only signed content, because a holder can alter a certificate's own hash. */

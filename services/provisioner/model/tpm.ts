@@ -43,7 +43,8 @@ export interface TpmPolicy {
   hashOf(identity: Identity): string | undefined;
 }
 
-/** The time for one attestation. A slow TPM needs many seconds to derive an RSA key. */
+// A slow TPM needs many seconds to derive an RSA key.
+/** Each of the provisioner's two TPM calls to the agent. @limit join The call fails. */
 export const attestationTimeoutMs = 120_000;
 
 /** Returns the result as helpers and profiles see it. */

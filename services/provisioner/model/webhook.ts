@@ -2,7 +2,10 @@
 
 import type { Secret } from '../../../shared/trust/secret.js';
 
-export const webhookNamePattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
+/** The characters of a webhook's `name`. @limit webhooks A configuration error. */
+const maxNameLength = 63;
+
+export const webhookNamePattern = new RegExp(`^[A-Za-z0-9][A-Za-z0-9._-]{0,${maxNameLength - 1}}$`);
 
 export type HeaderSource =
   | { readonly value: Secret }

@@ -65,6 +65,10 @@ const maxRolloutAttempts = 3;
 /** Outside a rollout, the wait only limits retries, so even a wait of zero leaves this time for an attempt. */
 const minAttemptMs = 60_000;
 
+/**
+ * The consecutive restarts of the agent without a new byte during an update's download.
+ * @limit agent The update fails with `ACTIVATION_FAILED` when it reaches the limit.
+ */
 const maxDownloadStalls = 5;
 const downloadStalled = "the agent's download keeps restarting without progress; see the agent's log";
 

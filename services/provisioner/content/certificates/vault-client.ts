@@ -10,6 +10,7 @@ import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
 import type { VaultSettings } from '../../model/certificate-settings.js';
 import { SignerError } from './signer.js';
 
+/** A reply from Vault or OpenBao. @limit credentials The request fails. */
 const maxReplyBytes = 256 * 1024;
 const maxErrorBytes = 300;
 

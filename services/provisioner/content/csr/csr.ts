@@ -12,7 +12,8 @@ import { checkSignature } from './signature.js';
 import { asMalformed, readRequest } from './structure.js';
 import { checkCommonName } from './subject.js';
 
-/** Bounds the parsing work. Real requests are far smaller. */
+// Bounds the parsing work. Real requests are far smaller.
+/** A node's CSR. @limit credentials The run fails with `CSR_INVALID`. */
 const maxCsrBytes = 64 * 1024;
 
 /** The key and names of a valid request. */

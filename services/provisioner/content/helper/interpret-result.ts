@@ -8,9 +8,15 @@ import { parseReply, type ReplyOptions, WrongNodeError } from './reply.js';
 import { describeEnd } from './spawner/persistent/loss.js';
 import type { ProgramEnd } from './spawner/protocol.js';
 
-/** Returns the output size above which a helper fails with HELPER_TOO_LARGE. 32 MiB fits 16 MiB in base64. */
+/** A helper's reply without `features.files`. @limit runs The run fails with `HELPER_TOO_LARGE`. */
+const maxReplyBytes = 8 * 2 ** 20;
+// Fits a node's files in base64.
+/** A helper's reply with `features.files`. @limit runs The run fails with `HELPER_TOO_LARGE`. */
+const maxReplyWithFilesBytes = 32 * 2 ** 20;
+
+/** Returns the output size above which a helper fails with HELPER_TOO_LARGE. */
 export function maxOutputBytes(filesEnabled = false): number {
-  return (filesEnabled ? 32 : 8) * 2 ** 20;
+  return filesEnabled ? maxReplyWithFilesBytes : maxReplyBytes;
 }
 
 export interface HelperRun extends ReplyOptions {

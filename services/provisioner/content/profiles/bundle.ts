@@ -24,8 +24,17 @@ export interface Bundle {
   readonly files: readonly BundleFile[];
 }
 
-/** `bytes` counts the paths and the contents. */
-export const bundleLimits = { files: 10_000, bytes: 64 * 2 ** 20, pathBytes: 1_024 } as const;
+export const bundleLimits = {
+  /** The files of a published revision. @limit rollouts `INVALID_ARGUMENT`, `PROFILES_INVALID`. */
+  files: 10_000,
+  /**
+   * The paths and contents of all files of a published revision.
+   * @limit rollouts `INVALID_ARGUMENT`, `PROFILES_INVALID`.
+   */
+  totalBytes: 64 * 2 ** 20,
+  /** A file's path in a published revision. @limit rollouts `INVALID_ARGUMENT`, `PROFILES_INVALID`. */
+  pathBytes: 1_024,
+} as const;
 
 /** Nothing is read there. The loader needs a directory from which to resolve names. */
 const root = '/revision';
@@ -105,7 +114,7 @@ export function bundleProblem({ profilesFile, files }: Bundle): string | undefin
   if (files.length > bundleLimits.files)
     return `the revision has ${files.length} files; the limit is ${bundleLimits.files}`;
   const bytes = bytesOf(files);
-  if (bytes > bundleLimits.bytes)
+  if (bytes > bundleLimits.totalBytes)
     return `the revision has ${Math.ceil(bytes / 2 ** 20)} MiB; the limit is 64 MiB`;
   const paths = files.map(({ path }) => path);
   const wrong = [profilesFile, ...paths].find((path) => !isBundlePath(path));
@@ -119,7 +128,7 @@ export function bundleProblem({ profilesFile, files }: Bundle): string | undefin
 export function bundleSizes({ files }: Bundle): ProfileSize[] {
   return [
     { name: 'files in the published revision', used: files.length, limit: bundleLimits.files },
-    { name: 'bytes in the published revision', used: bytesOf(files), limit: bundleLimits.bytes },
+    { name: 'bytes in the published revision', used: bytesOf(files), limit: bundleLimits.totalBytes },
   ];
 }
 

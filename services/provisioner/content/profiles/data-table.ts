@@ -27,8 +27,11 @@ export interface DataTable {
   readonly rows: ReadonlyMap<Identity, { readonly line: number; readonly cells: readonly string[] }>;
 }
 
+/** The rows of a data file, or of the file in `attestation.tpm`. @limit profiles The file is rejected. */
 export const maxRows = 1_000_000;
+/** The columns of a data file, without empty cells at the end of a row. @limit profiles The file is rejected. */
 const maxColumns = 1_000;
+/** The characters in one row of a data file. @limit profiles The file is rejected. */
 const maxRowCharacters = 2 ** 20;
 /** An export may have a title above its header. */
 const maxLinesBeforeHeader = 20;

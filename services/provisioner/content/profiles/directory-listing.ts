@@ -4,7 +4,11 @@ import { readdir, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isWithin } from '../../../../shared/model/file-rules.js';
 
-/** The entries that one directory source may have, and the files of all directory sources of one profile. */
+/**
+ * The files and subdirectories in one directory source, and separately the files in all directory sources of one
+ * profile, before overrides.
+ * @limit profiles The profiles are rejected.
+ */
 export const maxDirectoryEntries = 10_000;
 
 /** Both paths are absolute. */

@@ -14,15 +14,27 @@ import { ProfileError } from '../../model/profile.js';
 import { type DirectoryLister, isStrayName, listOnDisk, maxDirectoryEntries } from './directory-listing.js';
 import { maxSecretBytes } from './secret-values.js';
 
-/** In bytes. The YAML parser and Liquid block the event loop, so their inputs are small. */
+// The YAML parser blocks the event loop, so its input is small.
+/** The profiles file. @limit profiles The profiles are rejected. */
+const maxProfilesFileBytes = 2 ** 18;
+// Liquid blocks the event loop, so its input is small.
+/** A template file. @limit profiles The profiles are rejected. */
+const maxTemplateBytes = 2 ** 18;
+/** A data file, or the file in `attestation.tpm` or `attestation.tpm_ca`. @limit profiles The file is rejected. */
+const maxDataFileBytes = 64 * 2 ** 20;
+
 export const maxBytes = {
-  profiles: 2 ** 18,
-  template: 2 ** 18,
+  profiles: maxProfilesFileBytes,
+  template: maxTemplateBytes,
   source: maxFilesBytes,
-  data: 64 * 2 ** 20,
+  data: maxDataFileBytes,
   secret: maxSecretBytes,
 };
 export type FileKind = keyof typeof maxBytes;
+/**
+ * The profiles file and all files that it names, unless they are a published revision, which has a lower limit.
+ * @limit profiles The profiles are rejected.
+ */
 const maxTotalBytes = 256 * 2 ** 20;
 
 /** Returns the content at an absolute path. Rejects if it has more than `limit` bytes. */

@@ -44,7 +44,11 @@ const secretsDirAdvice = {
     'the secrets have no directory. If you send the profiles with "slipway apply", they need none: check them with --publish. Otherwise, add secrets_dir to this file',
 };
 
-/** Parts can multiply the work that a small file causes. */
+// Parts can multiply the work that a small file causes.
+/**
+ * The files, settings and other entries of all profiles, with their parts.
+ * @limit profiles The profiles are rejected.
+ */
 const maxEntries = 200_000;
 
 /**

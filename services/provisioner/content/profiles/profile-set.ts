@@ -263,8 +263,10 @@ function matchesJoin({ join: rules, claims = {} }: Match, { join }: Variables): 
   );
 }
 
-/** These bound the time that a node's facts can take to match. */
+// These bound the time that a node's facts can take to match.
+/** The characters of a node's value that a profile's `match` compares. @limit profiles The value does not match. */
 const maxMatchedLength = 1_024;
+/** The items of a node's list that a profile's `match` compares. @limit profiles Further items are ignored. */
 const maxMatchedItems = 256;
 
 /** A list matches if one of its items does. A missing value, null or a map never matches. */

@@ -203,6 +203,7 @@ const profile = map({
   ...partFields,
 });
 
+/** The profiles in the profiles file. @limit profiles The profiles are rejected. */
 const maxProfiles = 1_000;
 
 export const profilesSchema = map({

@@ -23,9 +23,16 @@ export interface NodeSecrets {
 /** Undefined if the secret was not read, in which case templates use a mask. */
 export type ListedSecret = SecretValue | NodeSecrets | undefined;
 
+/** A file in `secrets_dir`. @limit profiles The secret cannot be used. */
 export const maxSecretBytes = 2 ** 20;
+/** All files in a directory with a secret for each node. @limit profiles The files that do not fit cannot be used. */
+const maxNodeSecretsBytes = 256 * 2 ** 20;
 /** The limits for one directory of node secrets. */
-export const maxNodeSecrets = { files: 100_000, bytes: 256 * 2 ** 20 };
+export const maxNodeSecrets = {
+  /** The files in a directory with a secret for each node. @limit profiles The secret cannot be used. */
+  files: 100_000,
+  bytes: maxNodeSecretsBytes,
+};
 /** Leaves file descriptors and I/O threads for other work. */
 export const maxConcurrentReads = 16;
 

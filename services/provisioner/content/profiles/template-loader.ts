@@ -26,9 +26,11 @@ const variableNames = [
 ];
 /** Profiles that were written for an earlier release cannot read these. */
 const newerVariables = ['rows', 'vars', 'secrets', 'claims'];
-/** Converting the rows for templates blocks the event loop. */
+// Converting the rows for templates blocks the event loop.
+/** The cells of the data file, if a template uses `rows`. @limit profiles The profiles are rejected. */
 export const maxCellsInRows = 1_000_000;
 const maxWarnings = 1_000;
+/** The warnings about one template. @limit profiles The others are not reported. */
 const maxWarningsOfTemplate = 10;
 
 interface Entry {

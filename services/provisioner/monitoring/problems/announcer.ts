@@ -66,6 +66,7 @@ export const startDelayMs = { routine: 30_000, other: 4_000 } as const;
 export const quiet = { initialMs: 30_000, factor: 10, maxMs: 3_600_000 } as const;
 /** A member's problems outlast its restart. */
 const absentMemberMs = 5 * 60_000;
+/** The message in a problem's event. @limit store It is truncated. */
 const maxMessageBytes = 1_024;
 
 export class ProblemAnnouncer {

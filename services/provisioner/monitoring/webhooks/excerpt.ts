@@ -4,6 +4,7 @@ import { unescape as decodePercent } from 'node:querystring';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
 
+/** The part of a webhook's response that an error quotes. @limit webhooks The rest is omitted. */
 const maxExcerptBytes = 200;
 
 /** Returns the start of the text on one line. Error pages often echo the request, so its secrets are removed. */

@@ -5,6 +5,10 @@ import { maxFileBytes, readTextFileAsync, TextFileError } from '../../../../shar
 import type { WebhookSettings } from '../../model/webhook.js';
 import { SecretFileError } from './signing.js';
 
+/**
+ * The characters of a value in a webhook's `headers`, which must be printable ASCII.
+ * @limit webhooks A configuration error. If a file changes later, requests are retried.
+ */
 const maxValueLength = 8192;
 
 /** Returns the end of a sentence that explains why a value cannot be sent. It never quotes the value. */

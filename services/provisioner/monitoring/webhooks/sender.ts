@@ -31,7 +31,12 @@ export interface Sender {
   close(): void;
 }
 
+/**
+ * The body of a webhook's response.
+ * @limit webhooks The connection is closed. The HTTP status still decides the result.
+ */
 const maxResponseBytes = 64 << 10;
+/** The `Retry-After` of a webhook's response. @limit webhooks The request is retried after this time. */
 const maxRetryAfterMs = 3_600_000;
 
 /** Shorter than the keep-alive time of common servers, so that a request rarely meets a closing connection. */

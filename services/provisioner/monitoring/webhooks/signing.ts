@@ -18,8 +18,12 @@ export class SecretFileError extends Error {
 }
 
 const setting = 'secret_file';
+/** The secrets in a webhook's `secret_file`. @limit webhooks A configuration error. */
 const maxKeys = 4;
-const keyBytes = { min: 16, max: 256 } as const;
+/** The shortest secret in a webhook's `secret_file`, after base64 decoding. @limit webhooks A configuration error. */
+const minKeyBytes = 16;
+/** The longest secret in a webhook's `secret_file`, after base64 decoding. @limit webhooks A configuration error. */
+const maxKeyBytes = 256;
 const secretPattern = /^(?:whsec_)?([A-Za-z0-9+/]+)={0,2}$/;
 const remedy = 'create a secret with: echo "whsec_$(openssl rand -base64 32)"';
 
@@ -60,8 +64,8 @@ function parseKey(line: string, where: string): Buffer {
   if (encoded === undefined || encoded.length % 4 === 1)
     throw new SecretFileError(setting, `${where} is not base64 with an optional whsec_ prefix; ${remedy}`);
   const key = Buffer.from(encoded, 'base64');
-  if (key.length < keyBytes.min || key.length > keyBytes.max) {
-    const expected = `expected ${keyBytes.min} to ${keyBytes.max}`;
+  if (key.length < minKeyBytes || key.length > maxKeyBytes) {
+    const expected = `expected ${minKeyBytes} to ${maxKeyBytes}`;
     throw new SecretFileError(setting, `${where} is a secret of ${key.length} bytes: ${expected}; ${remedy}`);
   }
   return key;

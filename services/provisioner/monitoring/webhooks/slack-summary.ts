@@ -5,8 +5,13 @@ import type { CloudEvent } from './cloud-events.js';
 import { literal } from './slack-literal.js';
 import { topicOf } from './slack-topics.js';
 
-/** Slack and Mattermost may split a longer message, which could cut a code span in two. */
+// Slack and Mattermost may split a longer message, which could cut a code span in two.
+/** The characters of a Slack message. @limit webhooks Details are left out, but every event is counted. */
 const maxLength = 4000;
+/** The characters of a node's name in a Slack message. @limit webhooks The name is truncated. */
+const maxNameLength = 100;
+/** The characters that a Slack message quotes from a node's event. @limit webhooks The text is truncated. */
+const maxMessageLength = 200;
 
 /** Room for the line that counts the events of omitted groups. */
 const reservedLength = 50;
@@ -79,8 +84,9 @@ export class Summary {
 }
 
 /** Returns the parts of a group's line, most important first. */
-function partsOf({ heading, count, names, message, limit = 200 }: Group): readonly [string, string, string] {
-  const shown = [...names].slice(0, maxNames).map((name) => literal(name, 100));
+function partsOf(group: Group): readonly [string, string, string] {
+  const { heading, count, names, message, limit = maxMessageLength } = group;
+  const shown = [...names].slice(0, maxNames).map((name) => literal(name, maxNameLength));
   const others = names.size > maxNames ? ` and ${counted(names.size - maxNames, 'other')}` : '';
   return [
     `• ${heading}${count > 1 ? `, ${counted(count, 'time')}` : ''}`,

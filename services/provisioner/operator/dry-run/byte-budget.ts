@@ -3,7 +3,8 @@
 
 import { ControlError } from '../../model/control-error.js';
 
-/** The limit on the total size of pending inputs. A single larger input is allowed if no other is pending. */
+// A single larger input is allowed if no other is pending.
+/** The inputs of all pending dry runs. @limit runs `RESOURCE_EXHAUSTED`, `TRIALS_LIMIT`. */
 const defaultMaxBytes = 16 << 20;
 
 /** The estimated memory of a dry run beyond its input. */

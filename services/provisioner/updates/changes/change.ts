@@ -120,6 +120,10 @@ export type Machines = z.infer<typeof machinesSchema>;
 export type EarlierFailures = ReadonlyMap<string, string>;
 export type StoredScope = Change['scope'];
 
+/**
+ * The entries in each list of a change: its files, paths, frozen nodes and unfrozen nodes.
+ * @limit rollouts The others are counted.
+ */
 const excerptLength = 20;
 
 export function excerptOf(items: Iterable<string>): Change['files'] {

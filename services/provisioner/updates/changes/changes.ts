@@ -51,8 +51,9 @@ export interface PageRequest {
   readonly timeoutMs: number;
 }
 
-/** The number of ended changes that are kept although the history has no revision of theirs. */
+/** The ended changes that are kept without a revision in the history. @limit rollouts The oldest are deleted. */
 const maxUnpublished = 50;
+/** The running changes. @limit rollouts `RESOURCE_EXHAUSTED`, `ROLLOUTS_LIMIT`. */
 const maxActive = 100;
 const closeWaitMs = 1_000;
 

@@ -42,7 +42,23 @@ export const failedContentSchema = z.object({ runId: z.string() });
 type IndexEntry = z.infer<typeof failedContentSchema>;
 
 /** Views read the index at every poll. New machines can fail without limit, and a few suffice to warn of their profile. */
-const maxRead = { update: 2_000, first: 100, rollouts: 100 };
+const maxRead = {
+  /**
+   * The nodes with a failed update that problems, advice and undos consider.
+   * @limit rollouts Only the first by name are considered.
+   */
+  update: 2_000,
+  /**
+   * The nodes with a failed first configuration that problems, advice and undos consider.
+   * @limit rollouts Only the first by name are considered.
+   */
+  first: 100,
+  /**
+   * The nodes that failed in one change and have been updated again, which problems, advice and undos also consider.
+   * @limit rollouts Only the first by name are considered.
+   */
+  rollouts: 100,
+};
 const pageSize = 100;
 const failureEvents: readonly string[] = ['UPDATE_FINISHED', 'UPDATE_FAILED', 'ACTIVATION_FAILED'];
 

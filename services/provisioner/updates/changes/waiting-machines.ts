@@ -20,6 +20,7 @@ type Outcome = 'CONFIGURED' | 'EARLIER' | 'FAILED' | 'AWAITED' | 'SKIPPED';
 /** A machine without a host gets its run only with its next report. */
 const firstRunMs = 90_000;
 const recordsPerPoll = 1_000;
+/** The failed machines that a change lists. @limit rollouts The others are counted. */
 const maxListedFailures = 10;
 
 export class WaitingMachines {

@@ -18,11 +18,24 @@ export type SiteValues = Pick<ProfileSet, 'revision' | 'secrets'>;
 /** By their digest, oldest first. */
 type SentLists = ReadonlyMap<string, readonly NamedSecret[]>;
 
+/**
+ * The latest sets of one node's secret values that the provisioner caches for masking.
+ * @limit agent The oldest is evicted. A failure that the agent has not masked may keep only its summary.
+ */
 const listsPerNode = 4;
-/** Nodes share most values, so the cache holds far less than this. */
+// Nodes share most values, so the cache holds far less than this.
+/**
+ * The characters of all nodes' secret values that the provisioner caches for masking.
+ * @limit agent The least recently used node's values are evicted. A failure that the agent has not masked may keep only
+ * its summary.
+ */
 const maxCachedLength = 256 * 2 ** 20;
 const entryOverhead = 200;
-/** Three deliveries must fit in one value of the keyed store. */
+// Three deliveries must fit in one value of the keyed store.
+/**
+ * The characters of the names of one node's secrets that the provisioner stores for masking.
+ * @limit agent A failure that the agent has not masked may keep only its summary.
+ */
 const maxNamesLength = 4_096;
 /** Limits the cost of masking all the site's values, for a delivery that does not name its own. */
 const maxSiteLength = 2 ** 20;

@@ -18,7 +18,11 @@ import type { HelperReply } from '../../model/helper.js';
 /** A path, its attributes as JSON data, and its content. */
 type Part = readonly [path: string, attributes: unknown, content?: Buffer | string];
 
-/** Three deliveries with their inputs must fit in one value of the keyed store. */
+// Three deliveries with their inputs must fit in one value of the keyed store.
+/**
+ * A node's stored digests. Each file takes 24 bytes plus the length of its path.
+ * @limit rollouts A plan shows whether the node changes, but not which files.
+ */
 const maxDigestsBytes = 54 * 1_024;
 
 /** Returns 96 bits of an HMAC. The JSON text delimits itself, so it cannot run into the content. */

@@ -7,10 +7,11 @@ import { fileRulesSchema } from '../../../../shared/model/file-rules.js';
 import type { HelperInput } from '../../model/helper.js';
 import type { NodeRecord } from '../../model/node-record.js';
 
-/** Bounds the time for which compression blocks the event loop. */
+// Bounds the time for which compression blocks the event loop.
+/** A node's stored input, before compression. @limit rollouts It is not stored, and plans list the node as unknown. */
 const maxJsonBytes = 512 * 1_024;
-/** 18 KiB before base64. */
-const maxEncodedLength = 24 * 1_024;
+/** A node's stored input, after compression. @limit rollouts It is not stored, and plans list the node as unknown. */
+const maxCompressedBytes = 18 * 1_024;
 
 const text = z.string();
 const texts = z.array(text);
@@ -65,8 +66,8 @@ function pack({ identity: _, previous: __, key, ...rest }: HelperInput): string 
   };
   const json = Buffer.from(JSON.stringify({ ...rest, inventory, key: keyAsText }));
   if (json.length > maxJsonBytes) return undefined;
-  const encoded = deflateRawSync(json).toString('base64');
-  return encoded.length > maxEncodedLength ? undefined : encoded;
+  const compressed = deflateRawSync(json);
+  return compressed.length > maxCompressedBytes ? undefined : compressed.toString('base64');
 }
 
 /** Returns the input as an update would send it, or undefined if the text is not a valid input. */

@@ -34,7 +34,8 @@ interface SiteInputs {
 
 /** How often assessments ask a remote signer for its CA. */
 const authorityTtlMs = 300_000;
-/** A node with longer lookups depends on all rows instead, which keeps its record small. */
+// A node with longer lookups depends on all rows instead, which keeps its record small.
+/** The characters of one node's recorded lookups in the data file. @limit profiles The node depends on all rows. */
 const maxLookupCharacters = 2_000;
 const digestLength = 16;
 

@@ -12,7 +12,23 @@ import type { Renewal } from './next-renewal.js';
 const regular = { burst: 20, drainShare: 1 / 4 };
 /** Early renewals: one per `refillMs`, or the whole fleet in `drainMs` if that is faster. */
 const earlyInFleet = {
-  ROTATION: { burst: 20, refillMs: 1_000, drainMs: 3_600_000 },
+  ROTATION: {
+    /**
+     * The renewals for a CA rotation that one provisioner starts in a burst.
+     * @limit credentials Further nodes wait for a later check-in.
+     */
+    burst: 20,
+    /**
+     * The interval between one provisioner's renewals for a CA rotation, after a burst.
+     * @limit credentials The node waits for a later check-in.
+     */
+    refillMs: 1_000,
+    /**
+     * The time that one provisioner's pace of renewals for a CA rotation needs for all its nodes.
+     * @limit credentials The provisioner shortens the interval between renewals.
+     */
+    drainMs: 3_600_000,
+  },
   REPAIR: { burst: 10, refillMs: 60_000, drainMs: 12 * 3_600_000 },
   REQUESTED: { burst: 10, refillMs: 600_000, drainMs: 7 * 86_400_000 },
   UNREQUESTED: { burst: 10, refillMs: 600_000, drainMs: 7 * 86_400_000 },

@@ -12,6 +12,10 @@ export interface AffectedRollouts {
   readonly unchecked: string[];
 }
 
+/**
+ * The time to check which rollouts a new revision would make outdated.
+ * @limit rollouts `slipway apply` warns. A rollout that was not checked stops at its first changed node.
+ */
 const maxCheckMs = 20_000;
 const positionsPerRead = 500;
 

@@ -18,7 +18,7 @@ const indexSchema = z.object({
 });
 
 /** Leaves room for the index. */
-const maxOutputLength = 2 * bundleLimits.bytes;
+const maxOutputLength = 2 * bundleLimits.totalBytes;
 
 export function packBundle({ profilesFile, files }: Bundle): Promise<Buffer> {
   const index: z.infer<typeof indexSchema> = {

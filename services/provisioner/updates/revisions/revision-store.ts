@@ -51,7 +51,16 @@ const emptyHistory: StoredHistory = { format: 1, logId: noLogId, publications: [
 /** In base64, this fits a value of the store. */
 const chunkBytes = 180 * 1_024;
 /** The current and the previous revision are kept whatever their size. */
-const retention = { minCount: 2, maxCount: 50, maxBytes: 64 * 2 ** 20 };
+const retention = {
+  minCount: 2,
+  /** The stored publications of revisions. @limit rollouts The oldest are deleted. */
+  maxCount: 50,
+  /**
+   * All stored revisions, compressed.
+   * @limit rollouts The oldest are deleted, but the current and the previous one are always kept.
+   */
+  maxBytes: 64 * 2 ** 20,
+};
 
 /** Methods reject with the store's error. */
 export class RevisionStore {

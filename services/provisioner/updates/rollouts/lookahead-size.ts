@@ -2,9 +2,17 @@
 
 import { type Rollout, untouchedCount } from './rollout.js';
 
-/** Dialled nodes and those with a kept stream need no room, so a small pool must not hold them back. */
+// Dialled nodes and those with a kept stream need no room, so a small pool must not hold them back.
+/**
+ * The nodes that a rollout [calls in](updates.md#absent-nodes) before their turn, if discovery has few free streams.
+ * @limit rollouts The others are called in as the rollout advances.
+ */
 export const minLookahead = 1_000;
-/** The nodes that a rollout passes over are stored in its head, and each candidate needs a probe about twice a minute. */
+// The nodes that a rollout passes over are stored in its head, and each candidate needs a probe about twice a minute.
+/**
+ * The nodes that a rollout calls in before their turn, however many free streams discovery has.
+ * @limit rollouts The others are called in as the rollout advances.
+ */
 export const maxLookahead = 25_000;
 
 /**

@@ -29,9 +29,30 @@ export const selectionPageSchema = z.array(z.string());
 const identitiesPerPage = 500;
 export const entriesPerPage = 40;
 
-/** A large site keeps as many nodes as its largest rollout has, times `ofLargest`. */
-const maxEnded = { rollouts: 100, nodes: 500_000, ofLargest: 3 };
-/** A rollout that is hidden for longer was left by a crash during its creation. */
+const maxEnded = {
+  /**
+   * The ended rollouts that are kept. Those that still wait for absent nodes are counted separately, with the same
+   * limits.
+   * @limit rollouts The oldest rollouts are deleted, unless they need attention or a node still misses their update.
+   */
+  rollouts: 100,
+  /**
+   * The nodes of all ended rollouts that are kept, unless the limit relative to the largest rollout is higher.
+   * @limit rollouts The oldest rollouts are deleted, unless they need attention or a node still misses their update.
+   */
+  nodes: 500_000,
+  /**
+   * The nodes of all ended rollouts that are kept, as a multiple of the largest one's nodes, unless the fixed limit is
+   * higher.
+   * @limit rollouts The oldest rollouts are deleted, unless they need attention or a node still misses their update.
+   */
+  ofLargest: 3,
+};
+// A rollout that is hidden for longer was left by a crash during its creation.
+/**
+ * The age of an unfinished upload of UploadRollout. All parts must arrive in the first half of this time.
+ * @limit rollouts The upload is deleted. A late part fails with `UPLOAD_MISMATCH`.
+ */
 export const creationMs = 3_600_000;
 
 /** Methods reject if the store fails, or if a value has an unknown format. */

@@ -53,6 +53,10 @@ export interface RolloutPart extends Omit<RolloutRequest, 'profiles' | 'change'>
   readonly nodes: number;
 }
 
+/**
+ * The running rollouts, and separately the unfinished uploads of UploadRollout.
+ * @limit rollouts `RESOURCE_EXHAUSTED`, `ROLLOUTS_LIMIT`.
+ */
 const maxActive = 100;
 /** An upload ends well before any member may delete its pages. */
 const maxUploadMs = creationMs / 2;

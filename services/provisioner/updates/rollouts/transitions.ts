@@ -17,6 +17,10 @@ export type End =
   | { readonly kind: 'RESULT'; readonly result: NodeResult; readonly isExemptFromLimit?: boolean }
   | { readonly kind: 'UNTOUCHED'; readonly stop?: Stop };
 
+/**
+ * The message in a node's result in a rollout.
+ * @limit store It is truncated. A hook's failure keeps its first line and the end of its output.
+ */
 export const maxMessageBytes = 1_024;
 
 /** Bounds the head. A profile that is evicted is tried on one node again. */

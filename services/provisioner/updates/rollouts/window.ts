@@ -54,7 +54,8 @@ interface Lock {
   readonly isInUse: boolean;
 }
 
-/** Stays below the provisioner's limit on concurrent calls that dial a node. */
+// Stays below the provisioner's limit on concurrent calls that dial a node.
+/** The concurrent requests of one rollout. @limit rollouts Further requests wait. */
 const maxConcurrentRequests = 50;
 /** Long enough for the effect of an unanswered request, or an update's own timeout, to reach the stored record. */
 const recordLagMs = 5_000;

@@ -311,7 +311,7 @@ test('refuses a further value at the limit, but rotates an existing one', async 
   const site = await open();
   await site.set('one', 'db-1');
   vi.spyOn(maxStoredSecrets, 'values', 'get').mockReturnValue(1);
-  vi.spyOn(maxStoredSecrets, 'bytes', 'get').mockReturnValue(200);
+  vi.spyOn(maxStoredSecrets, 'totalBytes', 'get').mockReturnValue(200);
   onTestFinished(() => void vi.restoreAllMocks());
   await expect(site.set('two', 'db-2')).rejects.toMatchObject({ reason: 'SECRETS_LIMIT' });
   await expect(site.set('x'.repeat(300), 'db-1')).rejects.toMatchObject({ reason: 'SECRETS_LIMIT' });

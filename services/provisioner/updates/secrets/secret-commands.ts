@@ -49,7 +49,12 @@ export interface SetResult {
 }
 
 /** Every member holds all values in memory, and lists them again after each change. */
-export const maxStoredSecrets = { values: 100_000, bytes: 64 * 2 ** 20 };
+export const maxStoredSecrets = {
+  /** The values of secrets in the store. @limit profiles `RESOURCE_EXHAUSTED`, `SECRETS_LIMIT`. */
+  values: 100_000,
+  /** The total size of the secrets in the store. @limit profiles `RESOURCE_EXHAUSTED`, `SECRETS_LIMIT`. */
+  totalBytes: 64 * 2 ** 20,
+};
 
 /** Methods reject with a ControlError or the store's error. */
 export class SecretCommands {
@@ -187,9 +192,9 @@ function checkRoom(target: Target, value: Secret, stored: StoredSecrets): void {
   const addedBytes = Buffer.byteLength(value.reveal()) - (previous?.bytes ?? 0);
   const bytes = stored.values.reduce((sum, each) => sum + each.bytes, 0);
   const hasTooMany = previous === undefined && stored.values.length >= maxStoredSecrets.values;
-  const isTooLarge = addedBytes > 0 && bytes + addedBytes > maxStoredSecrets.bytes;
+  const isTooLarge = addedBytes > 0 && bytes + addedBytes > maxStoredSecrets.totalBytes;
   if (!hasTooMany && !isTooLarge) return;
-  const message = `cannot store ${labelOf(target)}: the limit is ${maxStoredSecrets.values} values of ${maxStoredSecrets.bytes / 2 ** 20} MiB in total; delete unused ones, or use secrets_dir`;
+  const message = `cannot store ${labelOf(target)}: the limit is ${maxStoredSecrets.values} values of ${maxStoredSecrets.totalBytes / 2 ** 20} MiB in total; delete unused ones, or use secrets_dir`;
   throw new ControlError('QUEUE_FULL', 'SECRETS_LIMIT', message);
 }
 

@@ -7,7 +7,7 @@ import { encodeFrame, type Frame } from './frames.js';
 /** `exec` starts a process for each input. `persistent` reuses processes that read and answer one line at a time. */
 export type HelperMode = 'exec' | 'persistent';
 
-/** The size of the stderr tail that is kept. */
+/** A helper's standard error. @limit runs Only the end is kept. */
 export const maxStderrBytes = 2_048;
 
 /** Settings shared by all helpers that the spawner starts. */

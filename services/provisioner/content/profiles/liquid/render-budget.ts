@@ -4,11 +4,32 @@ import { type Context, createContext, Script } from 'node:vm';
 import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
 import { TemplateError } from './values.js';
 
+/** The characters and list items that one template builds. @limit profiles The node's profile fails to render. */
 export const maxAllocation = 5_000_000;
+/**
+ * The processor time to render all templates of one node, unless they are small.
+ * @limit profiles The node's profile fails to render.
+ */
 const maxMs = 500;
 /** The process's time includes its other threads, so a small template gets more room. */
-const small = { steps: 1_000, maxMs: 1_500 };
-/** Longer than the limits above, whose error has the exact line. */
+const small = {
+  /**
+   * The tags, outputs and texts, approximately, up to which one node's templates count as small.
+   * @limit profiles The lower limit on processor time applies.
+   */
+  steps: 1_000,
+  /**
+   * The processor time to render all templates of one node, if they are small.
+   * @limit profiles The node's profile fails to render.
+   */
+  maxMs: 1_500,
+};
+// Longer than the limits above, whose error has the exact line.
+/**
+ * One operation in a template, such as a sort.
+ * @limit profiles The node's profile fails to render. If the process was waiting for a processor, it retries with twice
+ * the time.
+ */
 const interruptMs = 2_500;
 const tooSlow = `rendering took more than ${maxMs} ms of processor time`;
 

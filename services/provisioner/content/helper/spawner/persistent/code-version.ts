@@ -9,7 +9,11 @@ import { type Clock, sleep } from '../../../../../../shared/async/clock.js';
 
 /** How long changed files must stay the same before a process is started from them. */
 const quietMs = 500;
-/** Shorter than the time that the service gives the spawner beyond the helper's timeout. */
+// Shorter than the time that the service gives the spawner beyond the helper's timeout.
+/**
+ * The time that a request waits for a persistent helper's edited files to stop changing.
+ * @limit runs The helper is started from the files as they are.
+ */
 const maxWaitMs = 5_000;
 
 export class CodeVersion {
