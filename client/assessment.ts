@@ -12,6 +12,10 @@ export interface AssessmentWait {
 }
 
 const pollIntervalMs = 500;
+/**
+ * The time without progress in the [wait of `--health` and `--finding`](updates.md#stored-conditions).
+ * @limit commands The command fails, and changes no node.
+ */
 const maxStallMs = 60_000;
 
 /** Returns the first response without `unassessed`. Rejects if the assessment makes no progress for a minute. */

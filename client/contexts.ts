@@ -36,12 +36,15 @@ const fieldTypes = new Map<string, string>([
   ['insecure', 'boolean'],
 ] satisfies [keyof Context, string][]);
 
+/** A context's file. @limit commands The context is rejected. */
 const maxFileBytes = 64 * 1024;
+/** The characters of a context's or an operator's name. @limit commands The name is rejected. */
+const maxNameLength = 64;
 
-export const contextNameRule = "1 to 64 letters, digits, '.', '_' or '-', starting with a letter or a digit";
+export const contextNameRule: string = `1 to ${maxNameLength} letters, digits, '.', '_' or '-', starting with a letter or a digit`;
 
 export function isContextName(name: string): boolean {
-  return /^[a-z0-9][\w.-]{0,63}$/i.test(name);
+  return name.length <= maxNameLength && /^[a-z0-9][\w.-]*$/i.test(name);
 }
 
 /** The contexts in one configuration directory. Its methods throw SettingsError. */

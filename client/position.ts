@@ -19,6 +19,7 @@ export interface PositionStore {
   save(position: Position): void | Promise<void>;
 }
 
+/** A file with a position in the event log. @limit commands The file is rejected. */
 const maxFileBytes = 4096;
 
 /**

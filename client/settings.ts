@@ -53,6 +53,7 @@ const tlsFiles = [
   { option: 'tlsCa', variable: 'SLIPWAY_TLS_CA', key: 'tls_ca' },
 ] as const;
 
+/** The provisioner addresses of a command or a client. @limit commands The list is rejected. */
 const maxAddresses = 64;
 
 interface NamedContext extends Context {

@@ -5,6 +5,7 @@ import { expectedButGot } from '../config/describe.js';
 import { text } from '../config/fields.js';
 import { parseIdentity } from '../model/identity.js';
 
+/** The labels of an agent, a mock node or `demo --profiles`. @limit agent A configuration error, or exit code 2. */
 const maxLabels = 16;
 
 export const identityField = text('a name').transform((name, context) => {

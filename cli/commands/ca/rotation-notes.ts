@@ -37,6 +37,10 @@ const conditions: Partial<Record<Step, Record<CaKind, string[]>>> = {
   },
 };
 
+/**
+ * The nodes that `ca rotate` lists.
+ * @limit credentials Those that were seen longest ago are listed, and the others are counted.
+ */
 const maxListedNodes = 50;
 
 /** Returns the conditions for a step as a list, or no lines if it has none. */

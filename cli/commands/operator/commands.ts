@@ -9,6 +9,9 @@ import { type AddOptions, addOperator } from './add.js';
 import { type ListOptions, listOperators } from './list.js';
 import { type RevokeOptions, revokeOperator } from './revoke.js';
 
+/** The days of validity of a certificate from `operator add`. @limit commands Exit code 2. */
+const maxDays = 3_650;
+
 const listHelp = `
 The JSON has "operators", each with "name", "role", "expiresAt", "state",
 "keyHash", "revokedBy", "revokedAt" and "lastUsedAt", and "liveTokens", each
@@ -34,7 +37,7 @@ export function defineOperator(operator: Command, terminal: Terminal): void {
     )
     .option('--output <FILE>', 'the file to write (default: NAME.slipway.json, or none with --pem)')
     .option('--pem <DIR>', 'write ca.pem, cert.pem and key.pem into DIR, for any gRPC client')
-    .option('--days <N>', "validity, limited by the CA's", wholeNumberParser(1, 3650), 365)
+    .option('--days <N>', "validity, limited by the CA's", wholeNumberParser(1, maxDays), 365)
     .option('--key <FILE>', "the site CA's key, if it is not in the site")
     .option(
       '--provisioner <HOST:PORT>',

@@ -15,6 +15,9 @@ import { type Checksum, parseChecksums } from '../../files/checksum-list.js';
 import type { Terminal } from '../../terminal.js';
 import { describeSource, packageHash, readSource } from './package-hash.js';
 
+/** A `SHA256SUMS` file that `user-data` reads. @limit commands The command fails. */
+const maxChecksumFileBytes = 2 ** 20;
+
 export interface AgentPackage {
   readonly url: URL;
   /** The node tries this if the server has nothing at `url`. */
@@ -63,7 +66,7 @@ export async function agentPackagesOf(
 /** Returns the packages in a checksum file, in order of preference. @throws CommandError if it lists none */
 export async function readPackageList(source: URL | string): Promise<ListedPackage[]> {
   const chunks: Uint8Array[] = [];
-  await readSource(source, 1, (chunk) => chunks.push(chunk));
+  await readSource(source, maxChecksumFileBytes, (chunk) => chunks.push(chunk));
   const checksums = parseChecksums(decodeText(Buffer.concat(chunks)));
   const listed = ofOneVersion(packagesAmong(checksums), source);
   return withoutRepeats(listed, source).toSorted(

@@ -30,8 +30,9 @@ export const defaultPlatform: Platform = 'deb-amd64';
 /** The line between a script's commands and its package. */
 export const packageMarker = '# The agent package follows.';
 
-/** The package stays in memory from its verification until it is written. */
-const maxMebibytes = 256;
+// The package stays in memory from its verification until it is written.
+/** The package of `user-data --release`. @limit commands The command fails. */
+const maxPackageBytes = 256 * 2 ** 20;
 
 /** Base64 needs no padding for a multiple of three bytes. */
 const bytesPerLine = 3 * 1024;
@@ -60,7 +61,7 @@ export async function readCarriedPackage(folder: string, platform: Platform): Pr
   const path = existsSync(beside) || !existsSync(below) ? beside : below;
   const chunks: Uint8Array[] = [];
   const hash = createHash('sha256');
-  await readSource(path, maxMebibytes, (chunk) => {
+  await readSource(path, maxPackageBytes, (chunk) => {
     chunks.push(chunk);
     hash.update(chunk);
   });

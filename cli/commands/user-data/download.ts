@@ -6,10 +6,14 @@ import { formatDuration } from '../../../shared/config/durations.js';
 import { sendRequest } from '../../../shared/http/request.js';
 import { type Chunks, gunzip, isGzip, isTar, peek } from '../../files/streams.js';
 
-/** A download fails after this long without data, here and on the nodes. */
+/**
+ * The seconds without data in a download by `user-data` or by its script.
+ * @limit commands The command fails. A node resumes the download.
+ */
 export const stallSeconds = 60;
 
 const requestHeaders = { accept: '*/*', 'accept-encoding': 'identity', 'user-agent': 'slipway' };
+/** The redirects that `user-data` follows for `--package-url`. @limit commands The command fails. */
 const maxRedirects = 20;
 const redirectStatuses = [301, 302, 303, 307, 308];
 /** Enough gzip data for a tar header. */

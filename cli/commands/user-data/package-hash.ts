@@ -7,7 +7,8 @@ import { messageOf } from '../../../shared/errors.js';
 import { CommandError } from '../../command-error.js';
 import { download } from './download.js';
 
-const maxPackageMebibytes = 512;
+/** A package that `user-data` hashes for `--package-url`. @limit commands The command fails. */
+const maxPackageBytes = 512 * 2 ** 20;
 
 /** The first bytes of a Debian archive, an RPM and a gzip file. */
 const signatures = ['!<arch>', '\xed\xab\xee\xdb', '\x1f\x8b'];
@@ -19,7 +20,7 @@ const signatures = ['!<arch>', '\xed\xab\xee\xdb', '\x1f\x8b'];
 export async function packageHash(source: URL | string): Promise<string> {
   const hash = createHash('sha256');
   let start = '';
-  await readSource(source, maxPackageMebibytes, (chunk) => {
+  await readSource(source, maxPackageBytes, (chunk) => {
     if (start.length < 8) start += Buffer.from(chunk).toString('latin1', 0, 8);
     hash.update(chunk);
   });
@@ -36,14 +37,14 @@ export async function packageHash(source: URL | string): Promise<string> {
  */
 export async function readSource(
   source: URL | string,
-  maxMebibytes: number,
+  maxBytes: number,
   consume: (chunk: Uint8Array) => void,
 ): Promise<void> {
   let size = 0;
   try {
     for await (const chunk of source instanceof URL ? download(source) : createReadStream(source)) {
       size += chunk.length;
-      if (size > maxMebibytes * 2 ** 20) throw new Error(`it is larger than ${maxMebibytes} MiB`);
+      if (size > maxBytes) throw new Error(`it is larger than ${maxBytes / 2 ** 20} MiB`);
       consume(chunk);
     }
   } catch (cause) {

@@ -7,7 +7,11 @@ import { commands, script } from './script.js';
 
 export const renderers = { 'cloud-config': cloudConfig, shell: script };
 
-/** Amazon EC2's limit, the lowest among the large clouds. */
+// Amazon EC2's limit, the lowest among the large clouds.
+/**
+ * User data for a first boot.
+ * @limit commands Its script is compressed. If it is still too large, `user-data` warns that some clouds reject it.
+ */
 const portableBytes = 16 * 1024;
 
 export interface UserData {

@@ -4,6 +4,7 @@ import { messageOf } from '../../../shared/errors.js';
 import { readTextFile } from '../../../shared/files/text-file.js';
 import { UsageError } from '../../command-error.js';
 
+/** A file of SSH keys for `user-data`. @limit commands Exit code 2. */
 const maxKeyFileBytes = 64 * 1024;
 
 /** A line of authorized_keys: optional options, the type, the key in Base64 and an optional comment. */

@@ -54,7 +54,9 @@ interface Rendering {
   readonly entries: ReadonlyMap<string, Entry>;
 }
 
+/** A file that `profiles diff` compares. @limit profiles Only its size and hash are shown. */
 const maxTextBytes = 2 ** 20;
+/** The time that `profiles diff` takes to compare one file. @limit profiles Only its size and hash are shown. */
 const maxDiffMs = 2_000;
 const empty: Buffer = Buffer.alloc(0);
 /** Caches diffs by the sizes and hashes of both sides, because many nodes have identical files. */

@@ -96,8 +96,8 @@ test('lists nodes without a stored input', async () => {
 });
 
 test.each([
-  { ms: 0, mebibytes: 1 },
-  { ms: 600_000, mebibytes: 0 },
+  { ms: 0, bytes: 2 ** 20 },
+  { ms: 600_000, bytes: 0 },
 ])('fails beyond the limits %o', async (limits) => {
   const report = compareNodes(await setOf(file('a')), await setOf(file('b')), [node('n1')], limits);
   await expect(report).rejects.toMatchObject({ exitCode: 1 });

@@ -28,12 +28,17 @@ export interface DiffReport {
 
 export interface DiffLimits {
   readonly ms: number;
-  readonly mebibytes: number;
+  readonly bytes: number;
   /** The nodes of further groups are only counted. */
   readonly groups?: number | undefined;
 }
 
-export const defaultLimits: DiffLimits = { ms: 600_000, mebibytes: 32 };
+/** One run of `profiles diff`. @limit profiles The command fails. */
+const maxRunMs = 600_000;
+/** The distinct diffs in one run of `profiles diff`. @limit profiles The command fails. */
+const maxDiffsBytes = 32 * 2 ** 20;
+
+export const defaultLimits: DiffLimits = { ms: maxRunMs, bytes: maxDiffsBytes };
 const maxListedNames = 10;
 
 export class DiffLimitError extends CommandError {
@@ -76,7 +81,7 @@ export async function compareNodes(
     const key = hash('sha256', text.replaceAll(/\n[ @][^\n]*(?:\n\\[^\n]*)?/g, ''));
     if (!groups.has(key) && groups.size !== limits.groups) {
       bytes += Buffer.byteLength(JSON.stringify(change));
-      if (bytes > limits.mebibytes * 2 ** 20) throw new DiffLimitError(`${limits.mebibytes} MiB`);
+      if (bytes > limits.bytes) throw new DiffLimitError(`${limits.bytes / 2 ** 20} MiB`);
       groups.set(key, { nodes: [], ...change });
     }
     groups.get(key)?.nodes.push(input.identity);

@@ -23,6 +23,10 @@ type Mistakes = readonly (readonly [pattern: RegExp, problem: string])[];
 
 type Input = Pick<Terminal, 'env' | 'readInput'>;
 
+/**
+ * The recipients, and separately the identities, of an encrypted backup.
+ * @limit commands `backup` and `restore` fail and change nothing.
+ */
 const maxKeys = 100;
 const secretKey = /AGE-SECRET-KEY-|AGE-PLUGIN-|PRIVATE KEY-----/i;
 

@@ -10,7 +10,8 @@ const versionLine = 'age-encryption.org/v1\n';
  * format requires readers to ignore a stanza of an unknown type.
  */
 const markerType = 'slipway-backup';
-/** The library has no limit. This one fits 100 post-quantum recipients. */
+// The library has no limit. This one fits 100 post-quantum recipients.
+/** The age header of an encrypted backup. @limit commands `restore` fails and changes nothing. */
 const maxHeaderBytes = 256 << 10;
 const formatBytes = 1_024;
 

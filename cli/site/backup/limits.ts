@@ -27,14 +27,27 @@ const ofStore = {
   advice: 'lower events.max_count, or run "slipway identity forget" for unused names',
 };
 
-const limits: readonly Limit[] = [
-  // Five full directories of node secrets, and 20,000 other files.
-  { ...ofSite, measure: 'files', max: 520_000, text: '520000 files' },
-  { ...ofSite, measure: 'directories', max: 20_000, text: '20000 directories' },
-  { ...ofSite, measure: 'siteBytes', max: 2 * 2 ** 30, text: '2 GiB' },
-  { ...ofStore, measure: 'storeBytes', max: 16 * 2 ** 30, text: '16 GiB' },
-];
+// Five full directories of node secrets, and 20,000 other files.
+/** The files in a backup. @limit commands `backup` and `restore` fail and change nothing. */
+const maxFiles = 520_000;
+/** The directories in a backup. @limit commands `backup` and `restore` fail and change nothing. */
+const maxDirectories = 20_000;
+/** The total size of the site's files in a backup. @limit commands `backup` and `restore` fail and change nothing. */
+const maxSiteBytes = 2 * 2 ** 30;
+/** The store in a backup. @limit commands `backup` and `restore` fail and change nothing. */
+const maxStoreBytes = 16 * 2 ** 30;
+/**
+ * The percentage of a limit on its files, directories or store that a backup reaches.
+ * @limit commands `backup` warns.
+ */
 const warningPercent = 80;
+
+const limits: readonly Limit[] = [
+  { ...ofSite, measure: 'files', max: maxFiles, text: `${maxFiles} files` },
+  { ...ofSite, measure: 'directories', max: maxDirectories, text: `${maxDirectories} directories` },
+  { ...ofSite, measure: 'siteBytes', max: maxSiteBytes, text: `${maxSiteBytes / 2 ** 30} GiB` },
+  { ...ofStore, measure: 'storeBytes', max: maxStoreBytes, text: `${maxStoreBytes / 2 ** 30} GiB` },
+];
 
 /** @throws CommandError if a backup cannot be this large */
 export function assertWithinLimits(size: Partial<BackupSize>): void {

@@ -38,9 +38,14 @@ interface VerifyOptions {
   readonly report?: ReportBytes | undefined;
 }
 
-/** These leave room for the directories and the metadata files that repacking adds to the largest backup. */
-const tarLimits: TarLimits = { entries: 1_200_000, bytes: 22 * 2 ** 30 };
-/** Enough for the most files, each with a node's longest name. */
+// These two leave room for the directories and the metadata files that repacking adds to the largest backup.
+/** The entries in a repacked backup. @limit commands `restore` fails and changes nothing. */
+const maxEntries = 1_200_000;
+/** The total size of the entries in a repacked backup. @limit commands `restore` fails and changes nothing. */
+const maxContentBytes = 22 * 2 ** 30;
+const tarLimits: TarLimits = { entries: maxEntries, bytes: maxContentBytes };
+// Enough for the most files, each with a node's longest name.
+/** A backup's manifest. @limit commands `backup` and `restore` fail and change nothing. */
 const maxManifestBytes = 256 << 20;
 const tarHeaderBytes = 512;
 const regularTypes: readonly string[] = ['File', 'OldFile', 'ContiguousFile'];

@@ -29,6 +29,7 @@ export interface TarLimits {
   readonly bytes: number;
 }
 
+/** The layers of gzip around a repacked backup. @limit commands `restore` fails and changes nothing. */
 const maxGzipLayers = 3;
 const headerBytes = 512;
 /** An allowance for an entry's headers and padding. */

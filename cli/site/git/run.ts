@@ -5,6 +5,7 @@ import { dirname } from 'node:path';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { clip } from '../../../shared/text.js';
 
+/** One call of git by a command such as `profiles diff`. @limit profiles The command fails. */
 const timeoutMs = 60_000;
 const maxOutputBytes = 256 * 2 ** 20;
 /** With paths of 1,024 bytes, this stays below the kernel's limit for arguments. */

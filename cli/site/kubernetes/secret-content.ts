@@ -9,6 +9,11 @@ import { CommandError } from '../../command-error.js';
 import { parseAccessFile } from '../../connection/access-file.js';
 import { siteDirectories, siteFiles } from '../file-table.js';
 
+/**
+ * A Kubernetes Secret, with its files' names. There is one for each service, one for `secrets_dir`, and one for each
+ * of its subdirectories.
+ * @limit commands `kubernetes secrets` fails and prints nothing.
+ */
 const maxSecretBytes = 2 ** 20;
 /** The API server stores each key twice, because it also records the key's manager. */
 const storedBytesOf = (key: string) => 2 * key.length + 16;

@@ -56,11 +56,23 @@ export interface ListenerOptions
   readonly log: Logger;
 }
 
-/** A node has few legitimate callers, and each makes one call at a time. */
+// A node has few legitimate callers, and each makes one call at a time.
+/** The connections of anonymous peers to an agent. @limit agent [Eviction](#quotas). */
+const maxAnonymousConnections = 16;
+/** The memory for the calls of anonymous peers on an agent. @limit agent [Eviction](#quotas). */
+const maxAnonymousBytes = 2 << 20;
+/** The connections of provisioners to an agent. @limit agent [Eviction](#quotas). */
+const maxProvisionerConnections = 64;
+/**
+ * The requests of the largest size that fit in an agent's memory quota for provisioners.
+ * @limit agent [Eviction](#quotas).
+ */
+const maxProvisionerRequests = 4;
 const quotas = {
-  anonymous: { connections: 16, bytes: 2 << 20 },
-  authenticated: { connections: 64, bytes: 4 * maxRequestBytes },
+  anonymous: { connections: maxAnonymousConnections, bytes: maxAnonymousBytes },
+  authenticated: { connections: maxProvisionerConnections, bytes: maxProvisionerRequests * maxRequestBytes },
 } as const;
+/** The concurrent calls on one connection to an agent. @limit agent The client queues further calls. */
 const maxCallsPerConnection = 4;
 
 /** How long calls may continue on the connections of an earlier boot. */

@@ -5,7 +5,15 @@ import { errorCode } from '../../../shared/errors.js';
 import { mebibytes } from '../../../shared/model/agent-upgrade.js';
 
 const diskErrorCodes = ['ENOSPC', 'EDQUOT', 'EFBIG', 'EROFS', 'EIO'];
-const reservedShare = 0.04;
+/**
+ * The percentage of the disk that the archive of `agent_release` must leave free.
+ * @limit agent The activation fails.
+ */
+const reservedPercent = 4;
+/**
+ * The most disk space that the archive of `agent_release` must leave free, however large the disk is.
+ * @limit agent The activation fails.
+ */
 const maxReservedBytes = 32 * 2 ** 20;
 
 /** A file would not fit, so it is not written. */
@@ -24,7 +32,7 @@ export class NoSpaceError extends Error {
 export function freeBytes(directory: string): number {
   const { blocks, bavail, bsize } = statfsSync(directory);
   if (blocks === 0) return Number.POSITIVE_INFINITY;
-  const reserve = Math.min(blocks * bsize * reservedShare, maxReservedBytes);
+  const reserve = Math.min((blocks * bsize * reservedPercent) / 100, maxReservedBytes);
   return Math.max(bavail * bsize - reserve, 0);
 }
 

@@ -17,6 +17,7 @@ export interface Archive {
   readonly sha256: string;
 }
 
+/** The unpacked archive of `agent_release`. @limit agent The activation fails. */
 const maxUnpackedBytes = 2 ** 30;
 
 /**

@@ -33,7 +33,13 @@ export class PermanentError extends Error {
   override readonly name = 'PermanentError';
 }
 
+/** The redirects in a download of `agent_release`. @limit agent The activation fails. */
 const maxRedirects = 5;
+/**
+ * The time without data in a download of `agent_release`.
+ * @limit agent The agent retries. If several retries in a row make no progress, the activation fails, and the next
+ * update resumes the download.
+ */
 const defaultIdleTimeoutMs = 20_000;
 /** By default, Node.js abandons each address of a host after 250 ms, which is less than a round trip on a slow link. */
 const slowLink = { autoSelectFamilyAttemptTimeout: 3_000 };

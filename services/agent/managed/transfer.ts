@@ -18,6 +18,7 @@ export class InterruptedError extends Error {
   override readonly name = 'InterruptedError';
 }
 
+/** The archive of `agent_release`. @limit agent The activation fails. */
 const maxArchiveBytes = 512 * 2 ** 20;
 const retryDelaysMs = [2_000, 5_000, 10_000, 20_000];
 

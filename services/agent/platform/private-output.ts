@@ -28,6 +28,7 @@ interface Settings {
 /** A hook's own log is not enough, because the rollback can run the same hook again. */
 const failureLogName = 'hook-failures.log';
 const hookLogPattern = /^(?:service-[\w-]+\.)?(?:activate|check|rollback|deactivate|upgrade)\.log$/;
+/** The withheld hook output that a node keeps. @limit agent The oldest output is dropped. */
 const maxLogBytes = 64 * 1_024;
 /** Shorter lines, such as a keyword, occur in any output. */
 const minQuotedLength = 8;

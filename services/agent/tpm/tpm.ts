@@ -52,8 +52,10 @@ const sha384Policies = {
 /** The magic number and version with which tpm2-tools expects a credential file to begin. */
 const credentialHeader = Buffer.from('badcc0de00000001', 'hex');
 const maxIntermediateIndexes = 8;
-/** A slow TPM needs many seconds to derive an RSA key. */
-const toolLimits = { timeout: 60_000, killSignal: 'SIGKILL', maxBuffer: 65_536 } as const;
+// A slow TPM needs many seconds to derive an RSA key.
+/** One command of `tpm2-tools` on a node. @limit join The command is killed, and the TPM call fails. */
+const toolTimeoutMs = 60_000;
+const toolLimits = { timeout: toolTimeoutMs, killSignal: 'SIGKILL', maxBuffer: 65_536 } as const;
 
 /** Methods reject with the reason why the TPM cannot be used. */
 export class Tpm {

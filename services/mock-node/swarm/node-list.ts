@@ -9,9 +9,12 @@ import { readTextFile } from '../../../shared/files/text-file.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import type { Machine } from '../platform/agent-facts.js';
 
+/** The nodes in a mock node's `--nodes-file`. @limit agent Exit code 2. */
 export const maxNodes = 200_000;
+/** A mock node's `--nodes-file`. @limit agent Exit code 2. */
 const maxNodeListBytes = 16 * 2 ** 20;
-/** As for the facts_dir of a real agent. */
+// As for the facts_dir of a real agent.
+/** A mock node's `--facts-file`, or the facts of `demo --profiles`. @limit agent Exit code 2. */
 export const maxFactsBytes = 2 ** 20;
 
 const size = `expected a list of 1 to ${maxNodes} nodes`;

@@ -33,11 +33,18 @@ export const provisionerOnlyAccess: AccessTable = Object.fromEntries(
   servedRpcs.map((rpc) => [rpc, rpc === 'Identify' ? 'OPEN' : ['provisioner']]),
 );
 
-/** The largest request that an agent accepts: 16 MiB of files, plus the rest of a configuration. */
+// Leaves room for 16 MiB of files, plus the rest of a configuration.
+/** A provisioner's request to an agent. @limit agent `RESOURCE_EXHAUSTED`, `REQUEST_TOO_LARGE`. */
 export const maxRequestBytes = 20 * 2 ** 20;
 
-/** Identify is open to any caller, and its request is empty. */
-export const agentLimits = { Identify: { maxRequestBytes: 1024 } } as const;
+// Identify is open to any caller, and its request is empty.
+/**
+ * An Identify request to an agent. The agent reads no other request unless it is from a provisioner.
+ * @limit agent `RESOURCE_EXHAUSTED`, `REQUEST_TOO_LARGE`.
+ */
+const maxIdentifyBytes = 1024;
+
+export const agentLimits = { Identify: { maxRequestBytes: maxIdentifyBytes } } as const;
 
 /** Chooses the agent for each call. It may also wrap the call, for example to log or count it. */
 export interface Dispatcher {

@@ -15,6 +15,7 @@ export interface HttpProxy {
   readonly credentials: Secret | undefined;
 }
 
+/** The characters of an agent's `proxy`. @limit agent A configuration error. */
 const maxUrlLength = 2048;
 const timeoutMs = 8000;
 

@@ -27,6 +27,7 @@ export interface CaRecoveryOptions {
   readonly log: Pick<Logger, 'debug' | 'warn'>;
 }
 
+/** A node's request for the CA statements. @limit discovery The node retries. */
 const timeoutMs = 10_000;
 const backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** Leaves room for the field's tag and length. */

@@ -12,7 +12,11 @@ import { configurationIdOf, type NodeState } from './node-state.js';
 
 const valuesPerName = 4;
 const minQuotedLength = 8;
-/** The agent keeps as many values as this number of the largest configurations have. */
+/**
+ * The secret values that an agent keeps for [masking](agent.md#hooks-and-secrets), with earlier values, as a multiple
+ * of the most that it can receive at once.
+ * @limit agent The oldest values are dropped.
+ */
 const maxConfigurations = 8;
 
 /** Adds the secrets of a configuration that is being committed. */

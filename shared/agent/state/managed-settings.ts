@@ -10,14 +10,28 @@ import { defaultPorts, tryNormaliseAddress } from '../../net/typed-address.js';
 export const architectures = ['amd64', 'arm64'] as const;
 export type Architecture = (typeof architectures)[number];
 
+/** The services of a managed node. @limit agent The profiles or the helper's reply are rejected. */
 export const maxServices = 64;
 /** A name becomes part of file names. It starts with a letter, because JavaScript reorders numeric keys. */
 export const serviceNamePattern = /^[a-z][\w-]{0,62}$/i;
 export const serviceNameRule = 'a name of 1 to 63 letters, digits, "_" or "-", starting with a letter';
 
+/**
+ * The paths of a managed node's service, and separately the node's `discovery` addresses.
+ * @limit agent The profiles or the helper's reply are rejected.
+ */
 const maxListLength = 16;
+/**
+ * The characters of a hook in a managed node's settings.
+ * @limit agent The profiles or the helper's reply are rejected.
+ */
 const maxHookLength = 8_192;
+/**
+ * The characters of a path of a managed node's service.
+ * @limit agent The profiles or the helper's reply are rejected.
+ */
 const maxPathLength = 1_024;
+/** The characters of a URL in `agent_release`. @limit agent The profiles or the helper's reply are rejected. */
 const maxUrlLength = 2_048;
 
 const expected = (what: string) => ({ error: `expected ${what}` });
