@@ -7,6 +7,7 @@ import { ignoreErrors } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
 import { isWithin } from '../../shared/model/file-rules.js';
 import { matchesGlob } from '../../shared/model/name-pattern.js';
+import { hasPrivateKey } from '../../shared/trust/pem.js';
 import { copyOwner, writeAtomically } from '../files/write.js';
 import { services, siteDirectories, siteFiles, sitePaths } from './file-table.js';
 import { layoutOf, siteFile, stagingPrefix } from './layout.js';
@@ -130,7 +131,7 @@ async function privatePaths(site: string): Promise<string[]> {
   const outermost = [...all].filter((path) => !all.has(dirname(path)));
   // A private file that the site does not know may be user data, an access file or a credential of the helper.
   const isPrivate = (path: string) => !known.has(path) && (lstatSync(path).mode & 0o004) === 0;
-  return [...outermost, ...otherFiles(site, all).filter((path) => isPrivate(path) || hasPrivateKey(path))];
+  return [...outermost, ...otherFiles(site, all).filter((path) => isPrivate(path) || isKeyFile(path))];
 }
 
 /** Lists the files that no pattern covers yet, nearest first. */
@@ -151,8 +152,6 @@ function otherFiles(site: string, covered: ReadonlySet<string>): string[] {
   return files;
 }
 
-/** Does not count a template that has a variable in place of the key. */
-function hasPrivateKey(path: string): boolean {
-  const text = ignoreErrors(() => readTextFile(path, maxFileBytes.credential)) ?? '';
-  return /BEGIN [A-Z ]*PRIVATE KEY-----\s*[\w\\]/.test(text);
+function isKeyFile(path: string): boolean {
+  return hasPrivateKey(ignoreErrors(() => readTextFile(path, maxFileBytes.credential)) ?? '');
 }

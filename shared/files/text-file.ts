@@ -9,8 +9,8 @@ const maxConfigurationBytes = 4 * 2 ** 20;
 /** A targets file. @limit discovery The start fails. A later read logs a warning. */
 const maxTargetsBytes = 16 * 2 ** 20;
 /**
- * A file with a token, a secret, a signing key or a verification key.
- * @limit all The start fails. A reload keeps the previous file.
+ * A file with a token, a secret, a signing key, a verification key or age keys, or an access file.
+ * @limit all The start or the command fails. A reload keeps the previous file.
  */
 const maxCredentialBytes = 2 ** 20;
 /**

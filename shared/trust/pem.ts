@@ -20,3 +20,8 @@ export function pemBlocks(text: string): PemBlock[] {
   const pattern = /-----BEGIN ([A-Z0-9 ]{1,64})-----[^-]*(?:-(?!----)[^-]*)*-----END \1-----/g;
   return [...text.matchAll(pattern)].map(([block, label = '']) => ({ label, text: `${block}\n` }));
 }
+
+/** Does not count a template that has a variable in place of the key. The line breaks may be escaped, as in JSON. */
+export function hasPrivateKey(text: string): boolean {
+  return /BEGIN [A-Z ]*PRIVATE KEY-----\s*[\w\\]/.test(text);
+}

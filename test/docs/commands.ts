@@ -27,8 +27,7 @@ const guides: Readonly<Record<string, string>> = {
   'identity approve': '[Approve a machine](../guides/control-who-joins.md#approve-a-machine)',
   'identity retire':
     '[Replace, retire or forget a node](../guides/control-who-joins.md#replace-retire-or-forget-a-node)',
-  'identity open':
-    '[After a restore or a failover](../guides/back-up-and-restore.md#after-a-restore-or-a-failover)',
+  'identity open': '[Open enrolment](../guides/control-who-joins.md#open-enrolment)',
   'operator add': '[Add an operator](../guides/manage-credentials.md#add-an-operator)',
   'operator revoke': '[Revoke an operator](../guides/manage-credentials.md#revoke-an-operator)',
   backup: '[Back up](../guides/back-up-and-restore.md#back-up)',

@@ -10,6 +10,7 @@ import { agentRegions } from './agent.js';
 import { clientRegions } from './client.js';
 import { commandRegions } from './commands.js';
 import { findingRegions } from './findings.js';
+import { limitRegions } from './limits.js';
 import type { Regions } from './markdown.js';
 import { mockNodeRegions } from './mock-node.js';
 import { monitoringRegions } from './monitoring.js';
@@ -32,7 +33,7 @@ export async function generatedPages(): Promise<GeneratedPage[]> {
     markdownPage('docs/reference/cli.md', await commandRegions()),
     markdownPage('docs/reference/configuration.md', settingRegions()),
     markdownPage('docs/reference/findings.md', findingRegions()),
-    markdownPage('docs/reference/limits.md', callLimitRegions()),
+    markdownPage('docs/reference/limits.md', { ...limitRegions(), ...callLimitRegions() }),
     markdownPage('docs/security.md', roleRegions()),
     markdownPage('docs/reference/client.md', clientRegions()),
     markdownPage('docs/reference/mock-node.md', mockNodeRegions()),

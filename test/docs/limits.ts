@@ -9,12 +9,10 @@
 // The value must be arithmetic on numbers. A name that ends with Bytes or Ms gives it a unit. Any other value is a count,
 // so its description says what is counted.
 
-import { globSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
-import { projectRoot } from '../../cli/files/project-root.js';
 import { formatDuration } from '../../shared/config/durations.js';
 import { markdownTable, type Regions } from './markdown.js';
+import { sourceFiles } from './syntax.js';
 
 /** The heading of each area, in the manual's order. */
 const areas: Readonly<Record<string, string>> = {
@@ -41,8 +39,8 @@ export interface Limit {
 }
 
 export function limitRegions(): Regions {
-  const limits = sourceFiles().flatMap((path) =>
-    parseLimits(readFileSync(join(projectRoot(), path), 'utf8'), path),
+  const limits = sourceFiles('shared', 'services', 'client', 'cli').flatMap(({ text, path }) =>
+    parseLimits(text, path),
   );
   const sections = Object.entries(areas).map(([area, heading]) => {
     const rows = limits
@@ -83,12 +81,8 @@ function formatValue(name: string, value: number): string {
 }
 
 /** Uses the largest unit that keeps the value exact. */
-function formatBytes(bytes: number): string {
+export function formatBytes(bytes: number): string {
   const units = ['bytes', 'KiB', 'MiB', 'GiB'];
   const power = units.findLastIndex((_, index) => bytes % 1024 ** index === 0);
   return `${(bytes / 1024 ** power).toLocaleString('en-US')} ${units[power]}`;
-}
-
-function sourceFiles(): string[] {
-  return globSync('{shared,services,client,cli}/**/*.{ts,tsx}', { cwd: projectRoot() }).sort();
 }

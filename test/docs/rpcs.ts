@@ -6,6 +6,7 @@ import type { Access } from '../../shared/grpc/server/access.js';
 import type { Permission } from '../../shared/grpc/server/permission.js';
 import { defaultServerOptions } from '../../shared/grpc/server/server.js';
 import { compileRoles, defaultRolePatterns, type Role, roles, roleUris } from '../../shared/tls/roles.js';
+import { formatBytes } from './limits.js';
 import { markdownTable, type Regions } from './markdown.js';
 
 /** An RPC's name, and the permission that it needs. */
@@ -61,17 +62,13 @@ function callLimitsTable(): string {
   limited.sort((a, b) => b.maxCalls - a.maxCalls || b.maxRequestBytes - a.maxRequestBytes);
   const groups = new Map<string, { readonly cells: string[]; readonly names: string[] }>();
   for (const { name, maxCalls, maxRequestBytes } of limited) {
-    const cells = [maxCalls.toLocaleString('en-US'), formatSize(maxRequestBytes)];
+    const cells = [maxCalls.toLocaleString('en-US'), formatBytes(maxRequestBytes)];
     const group = groups.get(cells.join()) ?? { cells, names: [] };
     group.names.push(name);
     groups.set(cells.join(), group);
   }
   const rows = [...groups.values()].map(({ cells, names }) => [...cells, codeList(names)]);
   return markdownTable([['Concurrent calls of each RPC', 'Request size', "The provisioner's RPCs"], ...rows]);
-}
-
-function formatSize(bytes: number): string {
-  return bytes % 2 ** 20 === 0 ? `${bytes / 2 ** 20} MiB` : `${bytes / 2 ** 10} KiB`;
 }
 
 function nameOf(path: string): string {

@@ -162,7 +162,7 @@ function localAgentStep(site: string): string {
     ['--ca', siteFile(site, sitePaths.siteCa)],
   ];
   return step(
-    'To provision it, create a limited token, and start an agent:',
+    'To provision this machine, create a limited token, and start an agent:',
     command('slipway', 'token', 'provisioning', token, ...flags.flat()),
     startCommand(site, 'agent'),
   );

@@ -1,4 +1,4 @@
-// Formats the paragraphs and commands that `slipway init` prints. Only a single word, such as a path, can be wider than a line.
+// Formats the paragraphs and commands that `slipway init` prints. Only a path can make a line wider than the limit.
 
 import { joinWords } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
@@ -16,7 +16,7 @@ export function prose(text: string): string {
 export function command(...words: string[]): string {
   const lines: string[] = [];
   let line = ' ';
-  for (const word of words.map((each) => joinWords([each]))) {
+  for (const word of withFlagsJoined(words)) {
     if (line.trim() !== '' && `${line} ${word}${continuation}`.length > lineWidth) {
       lines.push(line + continuation);
       line = '   ';
@@ -24,6 +24,17 @@ export function command(...words: string[]): string {
     line += ` ${word}`;
   }
   return [...lines, line].join('\n');
+}
+
+/** Quotes the words, and keeps each flag on one line with its value. */
+function withFlagsJoined(words: readonly string[]): string[] {
+  const groups: string[][] = [];
+  for (const [index, word] of words.entries()) {
+    const isValue = words[index - 1]?.startsWith('-') && !word.startsWith('-');
+    if (isValue) groups.at(-1)?.push(word);
+    else groups.push([word]);
+  }
+  return groups.map((group) => joinWords(group));
 }
 
 /** Returns a text, followed by the commands that it introduces. */

@@ -15,6 +15,7 @@ import { formatHostPort, parseHostPort } from '../../../shared/net/addresses.js'
 import { quoteWord } from '../../../shared/process/shell-words.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { type PersonRole, personRoles, roleUris } from '../../../shared/tls/roles.js';
+import { resolveOperatorName } from '../../../shared/tls/site-admin.js';
 import {
   type IssuedCertificate,
   importSigningKey,
@@ -57,7 +58,10 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
   if (/^(?:discovery|provisioner|[0-9a-f]{64})$/i.test(name))
     throw new UsageError(`${name} would be mistaken for a service or a key hash; choose another name`);
   const site = openSite(findSite(options, terminal));
-  const earlier = holdersOf(site, terminal.err).filter((each) => each.name === name);
+  const holders = holdersOf(site, terminal.err);
+  // The files and the context keep the typed name.
+  const commonName = resolveOperatorName(name, holders);
+  const earlier = holders.filter((each) => each.name === commonName);
   const sources = {
     connections: () => connectionsTo(site.directory, terminal, options.context),
     token: undefined,
@@ -67,7 +71,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
   const revoked = earlier.length === 0 ? undefined : await lookup.read();
   const chosen = personRoles.find((each) => options[each]);
   const role = chosen ?? roleToKeep(earlier, revoked);
-  if (role === 'admin' && chosen === undefined) await lookup.assertChecked(`the admin ${name}`);
+  if (role === 'admin' && chosen === undefined) await lookup.assertChecked(`the admin ${commonName}`);
   const uris = roleUris(role);
   if (!site.rolesOf(uris.map((value) => ({ kind: 'URI', value }))).has(role))
     throw new CommandError(
@@ -79,7 +83,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
   if (output !== undefined && checkOutput(output, { name, ...addresses }, site)) replaced.push(output);
   if (pem !== undefined) {
     checkPemLocation(pem, site);
-    replaced.push(...checkPemDirectory(pem, name, earlier));
+    replaced.push(...checkPemDirectory(pem, commonName, earlier));
     assertDistinctPaths([output, pem, ...pemPaths(pem)]);
   }
   const issuer = await readIssuer(site, options.key, terminal);
@@ -89,7 +93,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     options.days,
     new X509Certificate(issuer.certificatePem),
   );
-  const request = { commonName: name, notBefore, notAfter, uris, usages: ['clientAuth'] } as const;
+  const request = { commonName, notBefore, notAfter, uris, usages: ['clientAuth'] } as const;
   const { certificatePem: cert, keyPem: key } = await issueCertificate(request, issuer);
   const access: AccessFile = {
     format: 1,
@@ -108,7 +112,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
   }
   if (output !== undefined && replaced.includes(output)) await chmod(output, 0o600);
   // The record comes first, so that no usable certificate escapes a revocation by name.
-  const copy = await recordCertificate(join(site.directory, siteDirectories.certificates), name, cert);
+  const copy = await recordCertificate(join(site.directory, siteDirectories.certificates), commonName, cert);
   for (const file of files) {
     try {
       await writeAtomically(file, replaced.includes(file.path));
@@ -119,7 +123,7 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     }
   }
   terminal.out(
-    `Added the ${role} ${name} for ${addresses.provisioner}, valid until ${notAfter.toISOString().slice(0, 10)}.\n`,
+    `Added the ${role} ${commonName} for ${addresses.provisioner}, valid until ${notAfter.toISOString().slice(0, 10)}.\n`,
   );
   if (output !== undefined)
     terminal.out(

@@ -253,16 +253,14 @@ it("keeps a colleague named admin apart from the site's own admin", async () => 
   expect(await list()).toEqual(['admin operator revoked', 'site-admin admin valid', 'viewer viewer valid']);
 });
 
-it("revokes the site's admin by its former name, unless a certificate has that name", async () => {
-  const [plain, taken] = await Promise.all([newSite('--production'), newSite('--production')]);
-  await taken.run('operator', 'add', 'operator', '--output', taken.file);
-  for (const { run } of [plain, taken]) await run('operator', 'revoke', 'operator', '--yes');
-  expect(await plain.list()).toContain('site-admin admin revoked');
-  expect(await taken.list()).toEqual([
-    'operator operator revoked',
-    'site-admin admin valid',
-    'viewer viewer valid',
-  ]);
+it("renews and revokes the site's admin by its former name", async () => {
+  const { file, run, list } = await newSite('--production');
+  for (let round = 0; round < 2; round++)
+    expect((await run('operator', 'add', 'operator', '--output', file)).code).toBe(0);
+  expect(new Set(await list())).toEqual(new Set(['site-admin admin valid', 'viewer viewer valid']));
+  expect((await run('context', 'import', file)).code).toBe(0);
+  await run('operator', 'revoke', 'operator', '--yes');
+  expect(new Set(await list())).toEqual(new Set(['site-admin admin revoked', 'viewer viewer valid']));
 });
 
 it('lists whole key hashes within 80 columns', async () => {

@@ -5,7 +5,7 @@ import { status } from '@grpc/grpc-js';
 import { ignoreErrors } from '../../../shared/errors.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { siteAdminName } from '../../../shared/tls/site-admin.js';
+import { resolveOperatorName } from '../../../shared/tls/site-admin.js';
 import { sha256Pattern } from '../../../shared/trust/stored-revocations.js';
 import { CommandError, exitCodes, UsageError } from '../../command-error.js';
 import { parseAccessFile } from '../../connection/access-file.js';
@@ -42,11 +42,9 @@ export async function select(who: string, sources: Sources, terminal: Terminal):
     );
     return { isByName: false, certificates: [], name: '', keyHashes: [hash] };
   }
-  const named = known.filter(({ name, callerName }) => who !== '' && (name === who || callerName === who));
-  if (named.length > 0) return selectionOf(who, named, true);
-  // Scripts know a new site's admin by the name that earlier releases gave it, which its files still have.
-  if (who === 'operator' && known.some(({ name }) => name === siteAdminName))
-    return await select(siteAdminName, sources, terminal);
+  const wanted = resolveOperatorName(who, known);
+  const named = known.filter(({ name, callerName }) => wanted !== '' && [name, callerName].includes(wanted));
+  if (named.length > 0) return selectionOf(wanted, named, true);
   if (who !== '-' && !existsSync(who)) throw unknownName(who, sources);
   const text = await readText(who, 'a certificate', terminal);
   const chain = ignoreErrors(() => parseCertificates(parseAccessFile(text)?.cert ?? text)) ?? [];

@@ -10,11 +10,11 @@ export const nodeVariables = {
 
 /** Describes those that it sets only for some hooks. If a hook restarted the agent, the inherited values are stale. */
 export const stepVariables = {
-  SLIPWAY_RUN_ID: 'In an activation or a rollback: the run that delivered the configuration',
-  SLIPWAY_RUN_KIND: 'In an activation or a rollback: `provision`, `update` or `renewal`',
+  SLIPWAY_RUN_ID: 'The run that delivered the configuration, during its activation or rollback',
+  SLIPWAY_RUN_KIND: 'The kind of that run: `provision`, `update` or `renewal`',
   SLIPWAY_PROGRESS_FILE: 'Internal. Do not change it or write to the file',
   SLIPWAY_UPGRADE_REPOSITORY: "For `hooks.upgrade`: the provisioner's `upgrades_repository`",
-  SLIPWAY_UPGRADE_VERSION: "For `hooks.upgrade`: the helper's `upgrade`",
+  SLIPWAY_UPGRADE_VERSION: 'For `hooks.upgrade`: the version in `upgrade`',
 };
 
 /** Values for the described variables. The manual shows the descriptions, so a new variable needs one. */

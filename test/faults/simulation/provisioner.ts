@@ -265,7 +265,7 @@ export class SimulatedProvisioner {
       keyProbe: { poll: async () => {}, problem: undefined },
       flushEvents: () => this.proc.during(async () => {}),
       peers: this.#peers?.peerSettings ?? withoutPeers,
-      offer: async (bundle, signal) => await this.#peers?.planPeers.offer(bundle, signal),
+      offer: async (bundle, signal) => (await this.#peers?.planPeers.offer(bundle, signal)) ?? [],
     });
     if (publishing === undefined) return undefined;
     this.publishing = publishing;

@@ -77,13 +77,27 @@ export class ClusterPlanPeers implements PlanPeers {
     }
   }
 
-  /** Sends a candidate to the other members. Never rejects, because a plan can do without any of them. */
-  async offer({ profilesFile, files }: Bundle, signal: AbortSignal): Promise<void> {
+  /**
+   * Sends a candidate to the other members, and returns the names of those that find it invalid. Never rejects, because a
+   * plan can do without any of them.
+   */
+  async offer({ profilesFile, files }: Bundle, signal: AbortSignal): Promise<string[]> {
     const { membership, peers } = this.#options;
     const members = livePeers(membership);
-    if (members.length === 0) return;
+    if (members.length === 0) return [];
     const encoded = Buffer.from(RevisionFiles.encode({ profilesFile, files: [...files] }).finish());
     const limits = { timeoutMs: loadTimeoutMs, signal };
-    await Promise.allSettled(members.map((member) => peers.loadCandidate(member, encoded, limits)));
+    const results = await Promise.allSettled(
+      members.map((member) => peers.loadCandidate(member, encoded, limits)),
+    );
+    return members.filter((_, index) => isInvalidThere(results[index])).map(({ name }) => name);
   }
+}
+
+function isInvalidThere(result: PromiseSettledResult<void> | undefined): boolean {
+  return (
+    result?.status === 'rejected' &&
+    result.reason instanceof RpcError &&
+    result.reason.reason === 'PROFILES_INVALID'
+  );
 }

@@ -108,7 +108,9 @@ test.each([
   ['/bin/python3 -u /opt/helper', ['/bin/python3', '/opt/helper']],
   ['/bin/uv run script.py', ['/bin/uv', 'script.py']],
   ["/bin/sh -c 'python3 a.py 2>>log | jq -c .'", ['/bin/sh', 'python3', 'a.py']],
-  ['/bin/env A=1 /bin/ruby /opt/helper', ['/bin/env', '/opt/helper']],
+  ['/bin/env A=1 /bin/ruby /opt/helper', ['/bin/env', '/bin/ruby', '/opt/helper']],
+  ['/bin/env A=1 /opt/helper', ['/bin/env', '/opt/helper']],
+  ["/bin/sh -ec 'exec /opt/helper --x'", ['/bin/sh', 'exec', '/opt/helper']],
   ['/bin/node --import=tsx lines.ts', ['/bin/node', 'lines.ts']],
   ['/bin/java -jar helper.jar', ['/bin/java', 'helper.jar']],
 ])('the code of "%s" is in %j', (text, files) => {

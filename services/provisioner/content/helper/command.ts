@@ -39,7 +39,7 @@ const scriptName = /\.(?:(?:ba)?sh|pyz?|rb|pl|php|lua|jar|[cm]?[jt]s)$/;
 
 /**
  * Returns the paths that can hold the helper's code: the program, in each folder of PATH if it has no slash, and its
- * scripts. A word is a script if it follows an interpreter and its flags, or has a script's extension. Other words are
+ * scripts. A word is a script if it follows an interpreter, `exec` or `env` and their options, or has a script's extension. Other words are
  * left out, because they can name a log or a database that the helper writes with every request. The command of
  * `sh -c` counts as further words.
  *
@@ -48,12 +48,16 @@ const scriptName = /\.(?:(?:ba)?sh|pyz?|rb|pl|php|lua|jar|[cm]?[jt]s)$/;
 export function codeFilesOf(command: HelperCommand, path: string | undefined): string[] {
   const [program] = command;
   const words = command
-    .flatMap((word, index) => (command[index - 1] === '-c' ? word.split(/[\s'";|&]+/) : word))
-    .filter((word) => word !== '' && !word.startsWith('-'));
+    .flatMap((word, index) => (/^-[a-z]*c$/.test(command[index - 1] ?? '') ? word.split(/[\s'";|&]+/) : word))
+    .filter((word) => word !== '' && !word.startsWith('-') && !/^\w+=/.test(word));
   const scripts = words
     .slice(1)
-    .filter((word, previous) => interpreters.test(basename(words[previous] ?? '')) || scriptName.test(word));
+    .filter((word, previous) => runsNextWord(basename(words[previous] ?? '')) || scriptName.test(word));
   return [...(program.includes('/') ? [program] : searchPath(program, path)), ...scripts];
+}
+
+function runsNextWord(name: string): boolean {
+  return interpreters.test(name) || name === 'exec' || name === 'env';
 }
 
 function searchPath(program: string, path: string | undefined): string[] {

@@ -39,6 +39,16 @@ describe('a directory source', () => {
     ]);
   });
 
+  it('refuses a private key, but not a template that inserts one', async () => {
+    const pem = (body: string) => `-----BEGIN PRIVATE KEY-----\n${body}\n-----END PRIVATE KEY-----\n`;
+    await expect(loaded(tree, { 'app/ca.pem': '', 'app/tls/ca-key.pem': pem('MIGH') })).rejects.toThrow(
+      'app/tls/ca-key.pem contains a private key',
+    );
+    const templates = oneProfile('files: [{ path: /etc/app, template: app }]');
+    const { set } = await loaded(templates, { 'app/key': pem('{{ identity }}') });
+    expect(contentsOf({ set })).toEqual({ '/etc/app/key': pem('n1') });
+  });
+
   it('renders its path, but not the names of its files', async () => {
     const names = ['.htaccess', 'a b', 'größe', 'movie.swf', '{{ identity }}', '{% raw %}{{{'];
     const yaml = oneProfile('files: [{ path: "/srv/{{ identity }}", source: app }]');

@@ -10,6 +10,7 @@ import { decodeText, TextFileError } from '../../../../shared/files/text-file.js
 import { isWithin } from '../../../../shared/model/file-rules.js';
 import { maxFiles, maxFilesBytes } from '../../../../shared/model/node-files.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
+import { hasPrivateKey } from '../../../../shared/trust/pem.js';
 import { ProfileError } from '../../model/profile.js';
 import { type DirectoryLister, isStrayName, listOnDisk, maxDirectoryEntries } from './directory-listing.js';
 import { maxSecretBytes } from './secret-values.js';
@@ -132,10 +133,19 @@ export class ProfileFiles {
         throw new ProfileError(`the directory ${name} has ${names.length} files; the limit is ${maxFiles}`);
       // Renaming a file changes the revision.
       this.#hash.update(JSON.stringify(names));
-      for (const each of names) await this.read(join(name, each), kind);
+      for (const each of names) await this.#readListed(join(name, each), kind);
     }
     this.#listings.set(key, names);
     return names;
+  }
+
+  /** A private key needs an entry of its own, so that a directory such as the site's certs/ never sends one unnoticed. */
+  async #readListed(name: string, kind: FileKind): Promise<void> {
+    const content = await this.read(name, kind);
+    if (hasPrivateKey(content.toString('latin1')))
+      throw new ProfileError(
+        `${printable(name)} contains a private key, which a directory does not deliver; move it out of the directory, and make it a secret`,
+      );
   }
 
   async #walk(root: string): Promise<string[] | undefined> {

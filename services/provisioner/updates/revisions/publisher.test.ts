@@ -30,7 +30,7 @@ async function open() {
       describeObstacles: vi.fn(async (): Promise<string[]> => []),
       differingMembers: vi.fn(async (): Promise<string[]> => []),
     },
-    offer: vi.fn(async () => {}),
+    offer: vi.fn(async (): Promise<string[]> => []),
     rollouts: { stop: vi.fn() },
     logId: () => state.logId,
     events: new RecordingSink(),
@@ -75,6 +75,15 @@ test('offers a proposal to the other members, and stores nothing', async () => {
   const proposal = await site.propose('refuse: a');
   expect(proposal).toMatchObject({ currentId: '', base: '', needsPublishing: true });
   expect(site.offer).toHaveBeenCalledWith(site.publisher.candidate(proposal.id).bundle, signal);
+  expect(await site.publications()).toEqual([]);
+});
+
+test('refuses files that another member cannot load', async () => {
+  const site = await open();
+  const proposal = await site.propose('refuse: a');
+  site.offer.mockResolvedValue(['old']);
+  await expect(site.propose('refuse: a')).rejects.toMatchObject({ reason: 'MEMBERS_DIFFER' });
+  await expect(site.publish(proposal)).rejects.toMatchObject({ reason: 'CANDIDATE_UNKNOWN' });
   expect(await site.publications()).toEqual([]);
 });
 

@@ -26,12 +26,13 @@ interface Listing {
 }
 
 /**
- * The lists of node records whose order the embedded store caches between pages.
+ * The lists of node records whose order is cached between pages, for the embedded store and separately for the filters
+ * that owners evaluate.
  * @limit runs The next page sorts the records again.
  */
 const maxListings = 16;
 /**
- * The time for which the embedded store caches the order of a list of node records.
+ * The time for which the order of a list of node records is cached.
  * @limit runs The next page sorts the records again.
  */
 const listingTtlMs = 60_000;
