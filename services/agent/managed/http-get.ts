@@ -37,7 +37,7 @@ export class PermanentError extends Error {
 const maxRedirects = 5;
 /**
  * The time without data in a download of `agent_release`.
- * @limit agent The agent retries. If several retries in a row make no progress, the activation fails, and the next
+ * @limit agent The agent retries. If four retries in a row make no progress, the activation fails, and the next
  * update resumes the download.
  */
 const defaultIdleTimeoutMs = 20_000;

@@ -20,6 +20,7 @@ export class InterruptedError extends Error {
 
 /** The archive of `agent_release`. @limit agent The activation fails. */
 const maxArchiveBytes = 512 * 2 ** 20;
+// The limit on the time without data, in http-get.ts, gives their number.
 const retryDelaysMs = [2_000, 5_000, 10_000, 20_000];
 
 export class Transfer {

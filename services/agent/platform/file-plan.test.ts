@@ -1,4 +1,14 @@
-import { lchownSync, mkdirSync, readdirSync, rmdirSync, statSync, symlinkSync } from 'node:fs';
+import {
+  lchownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmdirSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Configuration } from '../../../shared/agent/core/configuration.js';
@@ -67,6 +77,15 @@ describe('Configure is refused, and nothing changes, for', () => {
     expect(readdirSync(join(harness.stateDir, 'state'))).toEqual(['manifest.json']);
     expect(harness.snapshot()).toEqual(before);
   });
+});
+
+test('a file is written once if a link gives it two names with the same content', async () => {
+  const harness = new LinuxAgentHarness();
+  writeFileSync(join(harness.allowed, 'available'), 'old');
+  symlinkSync('available', join(harness.allowed, 'enabled'));
+  await harness.provision({ files: [harness.file('available', 'new'), harness.file('enabled', 'new')] });
+  expect(readFileSync(join(harness.allowed, 'available'), 'utf8')).toBe('new');
+  expect(readlinkSync(join(harness.allowed, 'enabled'))).toBe('available');
 });
 
 test('a link that stays inside allowed_paths is written through', async () => {

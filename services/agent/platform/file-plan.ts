@@ -2,6 +2,7 @@
 
 import { statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { FilePlan, FilePlanRequest } from '../../../shared/agent/core/platform.js';
 import { RefusedError, type Violation } from '../../../shared/agent/core/refusal.js';
 import type { DirectoryPlan, FileContent } from '../../../shared/agent/state/files.js';
@@ -85,13 +86,23 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
   }
   for (const file of request.keptFiles ?? [])
     await attempt('credentials', () => add({ ...file, path: policy.resolve(file.path) }));
+  const byTarget = new Map<string, { readonly name: string; readonly planned: FileContent }>();
   for (const [index, file] of request.helperFiles.entries()) {
     const plan = await locate(`files[${index}]`, file);
     if (plan === undefined) continue;
     // A provisioner that has lost the node's delivery does not know the owner of a renewed file.
     const old =
       file.owner || file.group ? undefined : request.renewed?.files.find(({ path }) => path === plan.path);
-    await attempt(`files[${index}].path`, () => add({ ...(old ?? plan), content: file.content }));
+    const planned = { ...(old ?? plan), content: file.content };
+    // A copied tree can have a file under two names, of which one is a link on the node, as in nginx's sites-enabled.
+    const twin = byTarget.get(plan.path);
+    if (twin === undefined || twin.name === file.path) {
+      byTarget.set(plan.path, { name: file.path, planned });
+      await attempt(`files[${index}].path`, () => add(planned));
+    } else if (!isDeepStrictEqual(twin.planned, planned)) {
+      const description = `${twin.name} and ${file.path} are one file on this node, because of a link, but differ; deliver only one of them`;
+      violations.push({ field: 'files', description });
+    }
   }
   if (violations.length === 0 && !request.renewed) await attempt('files', () => targets.obsoleteFiles(files));
   const conflict = findPathConflict(

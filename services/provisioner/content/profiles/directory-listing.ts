@@ -1,6 +1,6 @@
 // Decides which entries of a directory source count, and lists a directory on disk.
 
-import { readdir, realpath, stat } from 'node:fs/promises';
+import { readdir, readlink, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isWithin } from '../../../../shared/model/file-rules.js';
 
@@ -30,7 +30,9 @@ const strayNames = [
   // Version control
   /^\.(?:git|gitattributes|gitignore|gitkeep|gitmodules|keep|hg|svn)$/,
   // Backups and temporary files
-  /(?:~|\.(?:bak|old|orig|rej|save|swp|tmp))$/,
+  /(?:~|\.(?:bak|old|orig|rej|save(?:\.\d+)?|sw[nop]|tmp))$/,
+  // Package managers
+  /\.(?:(?:dpkg|ucf)-[a-z]+|rpm(?:new|orig|save))$/,
   // Editors
   /^(?:\..*\.(?:sw[a-p]|kate-swp)|#.*#|\.#.*|.*___jb_\w+___|\.idea|\.vscode)$/s,
   // Operating systems
@@ -50,12 +52,20 @@ export function isStrayName(name: string): boolean {
  */
 export async function listOnDisk(path: string, { root, home }: ListingScope): Promise<string[] | undefined> {
   const stats = await stat(path).catch(() => undefined);
-  if (stats === undefined) return undefined;
+  if (stats === undefined) {
+    const target = path === root ? undefined : await readlink(path).catch(() => undefined);
+    if (target === undefined) return undefined;
+    throw new Error(
+      `it is a link to ${target}, which cannot be read; delete the link, or replace it with a copy`,
+    );
+  }
   if (path === root && !stats.isDirectory()) return undefined;
   const real = await realpath(path);
   const realHome = await realpath(home);
   if (!isWithin(real, realHome) && !isWithin(real, await realpath(root)))
-    throw new Error(`it leads to ${real}, which is outside the directory of the profiles file`);
+    throw new Error(
+      `it leads to ${real}, which is outside the directory of the profiles file; delete such links, or replace them with copies, as "cp -rL" does`,
+    );
   if (!stats.isDirectory()) return undefined;
   // A site's keys can be beside its profiles.
   if (isWithin(realHome, real))

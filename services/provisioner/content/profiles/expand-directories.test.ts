@@ -67,6 +67,9 @@ describe('a directory source', () => {
       'a~',
       '#a#',
       'a.orig',
+      'a.save.1',
+      'a.dpkg-old',
+      'a.rpmnew',
       '.DS_Store',
       'Icon\r',
       '..data/a',
@@ -101,7 +104,7 @@ describe('a directory source', () => {
   it.each<[string, (at: (name: string) => string) => void]>([
     ['app does not exist', (at) => renameSync(at('app'), at('gone'))],
     ['the directory app has no file to deliver', (at) => renameSync(at('app/a'), at('app/.gitkeep'))],
-    ['app/link does not exist', (at) => symlinkSync('gone', at('app/link'))],
+    ['app/link cannot be used: it is a link to gone', (at) => symlinkSync('gone', at('app/link'))],
     ['is outside the directory of the profiles file', (at) => symlinkSync(writeProfiles(''), at('app/link'))],
     ['it contains the profiles file', (at) => symlinkSync('..', at('app/link'))],
     [

@@ -259,12 +259,17 @@ export function describeReadError(error: unknown): string {
   return `cannot be used: ${messageOf(error)}`;
 }
 
+const binaryHints: Partial<Record<FileKind, string>> = {
+  secret: ', or in base64 if it is binary',
+  template: ', or give it an entry with source if it is binary',
+};
+
 /** Decodes UTF-8 or UTF-16, and converts line endings to LF. @throws ProfileError */
 export function decodeProfileText(name: string, bytes: Buffer, kind: FileKind): string {
   try {
     return decodeText(bytes, { strictEncoding: true }).replaceAll(/(?<!\r)\r+\n/g, '\n');
   } catch (cause) {
-    const hint = kind === 'secret' ? ', or in base64 if it is binary' : '';
+    const hint = binaryHints[kind] ?? '';
     throw cause instanceof TextFileError
       ? new ProfileError(`${name} ${cause.message}${hint}`, { cause })
       : cause;
