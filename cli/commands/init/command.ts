@@ -44,7 +44,8 @@ const notes = `
 and a forgotten backup. The site has no unlimited token and no helper. With --force, it converts an existing site.
 
 The admin of a new site that publishes is named site-admin, and has the certificate certs/operator.pem. In any other new
-site, that file has the operator role and the name operator. A renewal keeps the name.
+site, that file has the operator role and the name operator. A renewal keeps the name. "slipway operator add" and
+"revoke" also accept the name operator for site-admin.
 
 --force resets the settings that init writes, lists each change, and keeps all other settings. It also keeps site, data_dir
 and the production settings. It renews the certificates, and the unlimited token and the starter helper if the site has

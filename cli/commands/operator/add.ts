@@ -59,8 +59,8 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
     throw new UsageError(`${name} would be mistaken for a service or a key hash; choose another name`);
   const site = openSite(findSite(options, terminal));
   const holders = holdersOf(site, terminal.err);
-  // The files and the context keep the typed name.
-  const commonName = resolveOperatorName(name, holders);
+  // The files and the context keep the typed name. A lower role is for someone other than the site's admin.
+  const commonName = options.viewer || options.operator ? name : resolveOperatorName(name, holders);
   const earlier = holders.filter((each) => each.name === commonName);
   const sources = {
     connections: () => connectionsTo(site.directory, terminal, options.context),
@@ -144,14 +144,14 @@ export async function addOperator(name: string, options: AddOptions, terminal: T
       `The provisioner has not recorded the certificate yet: ${printable(whyUnrecorded)}\n` +
         'To make sure that other machines can revoke it by name, run "slipway operator list" here once the site runs.\n',
     );
-  const undo = `run "slipway operator revoke ${name}"`;
+  const undo = `run "slipway operator revoke ${commonName}"`;
   if (latestOf(earlier).some(({ keyHash }) => revoked?.hasKey(keyHash)))
     lookup.warn(
-      `${name} was revoked, and the new certificate gives access again with the ${role} role; if that is a mistake, ${undo}`,
+      `${commonName} was revoked, and the new certificate gives access again with the ${role} role; if that is a mistake, ${undo}`,
     );
   else if (revoked?.unchecked.length && chosen === undefined)
     lookup.warn(
-      `${name} has the ${role} role, but may have been revoked; check "slipway operator list" once the site runs, and if so, ${undo}`,
+      `${commonName} has the ${role} role, but may have been revoked; check "slipway operator list" once the site runs, and if so, ${undo}`,
     );
   if (role !== 'admin' && earlier.some((each) => isAdmin(each, revoked)))
     terminal.err(

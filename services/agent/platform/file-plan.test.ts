@@ -83,7 +83,14 @@ test('a file is written once if a link gives it two names with the same content'
   const harness = new LinuxAgentHarness();
   writeFileSync(join(harness.allowed, 'available'), 'old');
   symlinkSync('available', join(harness.allowed, 'enabled'));
-  await harness.provision({ files: [harness.file('available', 'new'), harness.file('enabled', 'new')] });
+  const secret = harness.file('secret');
+  await harness.provision({
+    files: [secret, harness.file('available', 'new'), harness.file('enabled', 'new')],
+    secrets: { paths: [secret.path], standardFiles: false },
+  });
+  const { files = [], secretPaths } = (await readState(harness.stateDir))?.configuration ?? {};
+  expect(secretPaths).toEqual([secret.path]);
+  expect(files.filter(({ path }) => path.endsWith('available'))).toHaveLength(1);
   expect(readFileSync(join(harness.allowed, 'available'), 'utf8')).toBe('new');
   expect(readlinkSync(join(harness.allowed, 'enabled'))).toBe('available');
 });

@@ -87,6 +87,7 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
   for (const file of request.keptFiles ?? [])
     await attempt('credentials', () => add({ ...file, path: policy.resolve(file.path) }));
   const byTarget = new Map<string, { readonly name: string; readonly planned: FileContent }>();
+  const repeats = new Set<FileContent>();
   for (const [index, file] of request.helperFiles.entries()) {
     const plan = await locate(`files[${index}]`, file);
     if (plan === undefined) continue;
@@ -94,26 +95,31 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
     const old =
       file.owner || file.group ? undefined : request.renewed?.files.find(({ path }) => path === plan.path);
     const planned = { ...(old ?? plan), content: file.content };
+    await attempt(`files[${index}].path`, () => add(planned));
     // A copied tree can have a file under two names, of which one is a link on the node, as in nginx's sites-enabled.
     const twin = byTarget.get(plan.path);
     if (twin === undefined || twin.name === file.path) {
       byTarget.set(plan.path, { name: file.path, planned });
-      await attempt(`files[${index}].path`, () => add(planned));
-    } else if (!isDeepStrictEqual(twin.planned, planned)) {
+      continue;
+    }
+    repeats.add(planned);
+    if (!isDeepStrictEqual(twin.planned, planned)) {
       const description = `${twin.name} and ${file.path} are one file on this node, because of a link, but differ; deliver only one of them`;
       violations.push({ field: 'files', description });
     }
   }
-  if (violations.length === 0 && !request.renewed) await attempt('files', () => targets.obsoleteFiles(files));
+  const distinct = files.filter((file) => !repeats.has(file));
+  if (violations.length === 0 && !request.renewed)
+    await attempt('files', () => targets.obsoleteFiles(distinct));
   const conflict = findPathConflict(
-    files.map(({ path }) => path),
+    distinct.map(({ path }) => path),
     planned.map(({ path }) => path),
   );
   if (conflict !== undefined) violations.push({ field: 'files', description: conflict });
   if (violations.length > 0) {
     throw new RefusedError({ reason: 'ARGUMENT_INVALID', violations: violations.slice(0, maxViolations) });
   }
-  checkFreeSpace(files, directories.state_dir);
+  checkFreeSpace(distinct, directories.state_dir);
   const requested = [...request.standardFiles, ...request.helperFiles, ...request.helperDirectories];
   const links = linksIn([request.sslFolder, ...requested.map(({ path }) => path)].map(absolute));
   return { files, directories: planned, links: links.map(({ path }) => path) };

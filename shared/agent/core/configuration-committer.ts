@@ -128,7 +128,7 @@ export class ConfigurationCommitter {
       const informed = rememberSecrets(state, runId, configuration.secrets);
       return admission.siteLock.applyTo(commitConfiguration(informed, runId, next, clock.now()));
     };
-    await store.saveWithFiles(files, commit, guard);
+    await store.saveWithFiles(withoutRepeats(files), commit, guard);
     onCommitted();
   }
 
@@ -187,10 +187,11 @@ export class ConfigurationCommitter {
     const credentials = this.#credentialTimes(configuration, await this.#validityOf(timed, configuration));
     const replaces = pathsOf(installed);
     const keys = keyFilesOf(own, standardFiles);
+    const distinct = withoutRepeats(files);
     const commit = (state: NodeState, staged: Staged) => {
       const next: PendingUpdate = {
         ...{ runId, kind, digest, replaces, status: 'COMMITTED', staging: staged.staging },
-        files: staged.files.slice(0, files.length),
+        files: staged.files.slice(0, distinct.length),
         keepOriginals: configuration.keepOriginals,
         resetAttributes,
         reconnectTimeoutMs: isRenewal ? undefined : configuration.reconnectTimeoutMs,
@@ -206,7 +207,7 @@ export class ConfigurationCommitter {
       const informed = isRenewal ? state : rememberSecrets(state, runId, configuration.secrets);
       return commitUpdate(informed, next, clock.now());
     };
-    await store.saveWithFiles([...files, ...keys], commit, guard);
+    await store.saveWithFiles([...distinct, ...keys], commit, guard);
     this.#options.onCommitted();
   }
 
@@ -294,4 +295,9 @@ export class ConfigurationCommitter {
       managedJson === undefined ? undefined : managedSettingsSchema.parse(JSON.parse(managedJson));
     return { settings: read.settings, sslFolder: ssl.folder, privateKeyPem: match.privateKeyPem, managed };
   }
+}
+
+/** Returns the planned files with each path once. */
+function withoutRepeats(files: readonly FileContent[]): FileContent[] {
+  return [...new Map(files.map((file) => [file.path, file])).values()];
 }

@@ -44,6 +44,10 @@ describe('a directory source', () => {
     await expect(loaded(tree, { 'app/ca.pem': '', 'app/tls/ca-key.pem': pem('MIGH') })).rejects.toThrow(
       'app/tls/ca-key.pem contains a private key',
     );
+    const utf16 = Buffer.from(`\ufeff${pem('MIGH')}`, 'utf16le');
+    for (const key of [utf16, JSON.stringify(pem('MIGH'))])
+      await expect(loaded(tree, { 'app/key': key })).rejects.toThrow('contains a private key');
+    await loaded(tree, { 'app/key.json': JSON.stringify(pem('{{ secrets.key }}')) });
     const templates = oneProfile('files: [{ path: /etc/app, template: app }]');
     const { set } = await loaded(templates, { 'app/key': pem('{{ identity }}') });
     expect(contentsOf({ set })).toEqual({ '/etc/app/key': pem('n1') });

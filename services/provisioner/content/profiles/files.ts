@@ -139,10 +139,11 @@ export class ProfileFiles {
     return names;
   }
 
-  /** A private key needs an entry of its own, so that a directory such as the site's certs/ never sends one unnoticed. */
+  /** Refuses a private key, so that a directory such as the site's certs/ never sends one unnoticed. */
   async #readListed(name: string, kind: FileKind): Promise<void> {
     const content = await this.read(name, kind);
-    if (hasPrivateKey(content.toString('latin1')))
+    // Without its zero bytes, UTF-16 has the same markers.
+    if (hasPrivateKey(content.toString('latin1').replaceAll('\0', '')))
       throw new ProfileError(
         `${printable(name)} contains a private key, which a directory does not deliver; move it out of the directory, and make it a secret`,
       );

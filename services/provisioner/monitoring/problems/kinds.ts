@@ -149,7 +149,8 @@ export const problemKinds = {
   SIZE_LIMIT: {
     severity: 'WARNING',
     meaning: 'The site is close to a [limit on its size](#size-limits)',
-    advice: 'This limit is fixed. Remove what is unused, or put further nodes in a second site.',
+    advice:
+      'Raise the limit if it is a setting. Otherwise remove what is unused, or put further nodes in a second site.',
   },
   WEBHOOK_FAILING: {
     severity: 'WARNING',

@@ -24,7 +24,7 @@ const earlyInFleet = {
      */
     refillMs: 1_000,
     /**
-     * The time that one provisioner's pace of renewals for a CA rotation needs for all its nodes.
+     * The time to renew all of one provisioner's nodes in a CA rotation.
      * @limit credentials The provisioner shortens the interval between renewals.
      */
     drainMs: 3_600_000,
