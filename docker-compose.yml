@@ -15,7 +15,9 @@ x-hardened: &hardened
 
 x-admin: &admin
   <<: *hardened
+  # The service certs builds this image.
   image: slipway-cli
+  pull_policy: never
   depends_on: &certs
     certs:
       condition: service_completed_successfully
@@ -151,6 +153,7 @@ services:
   dashboard:
     <<: *hardened
     image: slipway-cli
+    pull_policy: never
     depends_on: *certs
     command:
       - ui

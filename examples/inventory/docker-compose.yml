@@ -5,6 +5,7 @@ services:
   # Issues a viewer's certificate at each start. Any user can read the copy, so the service's image can have any user.
   setup:
     image: slipway-cli
+    pull_policy: never
     depends_on:
       certs:
         condition: service_completed_successfully

@@ -66,9 +66,9 @@ const renewed = (identity: string) =>
 /** Returns the types of the events since the first update or renewal, without duplicates. */
 async function laterTypes(identity: string): Promise<string[]> {
   const types = (await collect(site.client.listEvents({ filter: { identity } }))).map(({ type }) => type);
-  // The hold after the first run ends by itself.
+  // No run emits these: the hold after the first run ends by itself, and a check-in can arrive before an update's event.
   return [...new Set(types.slice(types.indexOf('UPDATE_STARTED')))]
-    .filter((type) => type !== 'HOST_RELEASED')
+    .filter((type) => type !== 'HOST_RELEASED' && type !== 'NODE_CHANGED')
     .sort();
 }
 

@@ -34,7 +34,7 @@ interface NodeList {
   readonly names: readonly string[];
 }
 
-export const revertAdvice = 'Revert the commit too, or the next apply brings the change back.';
+export const revertAdvice = 'Revert the commit or the edit too, or the next apply brings the change back.';
 
 const limits = { nodes: 10, paths: 10, files: 20 };
 
