@@ -23,5 +23,5 @@ export function pemBlocks(text: string): PemBlock[] {
 
 /** Does not count a template that has a variable in place of the key. The line breaks may be escaped, as in JSON. */
 export function hasPrivateKey(text: string): boolean {
-  return /BEGIN [A-Z ]*PRIVATE KEY(?: BLOCK)?-----(?:\s|\\+[rn])*\w/.test(text);
+  return /BEGIN [A-Z ]*PRIVATE KEY(?: BLOCK)?-----(?:\s|\\+[rn])*(?:\w|\\(?![rn\\]))/.test(text);
 }

@@ -172,7 +172,7 @@ ${kept.length === 0 ? '' : `The replaced data is kept in:\n${list(kept)}`}The ba
 ${list(leftOut)}
 ${caAdvice(site, newerCas)}
 If the certificates have expired or this host has a new name, run "slipway certs renew [--host NAME]".
-${runtime === 'systemd' ? 'The units are enabled and running. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
+${runtime === 'systemd' ? 'This command also starts the units. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
 ${list([...start, ...select, 'slipway status'])}
 ${usesNodeKeys(site) ? openStep(since) : repeatStep(since)}`;
 }

@@ -15,6 +15,7 @@ import type { Configuration } from '../../../shared/agent/core/configuration.js'
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
 import { mayMount, SmallDisk } from '../../../test/support/small-disk.js';
 import { readState } from '../control/state-dir.js';
+import { planFiles } from './file-plan.js';
 
 const isRoot = process.geteuid?.() === 0;
 
@@ -93,6 +94,27 @@ test('a file is written once if a link gives it two names with the same content'
   expect(files.filter(({ path }) => path.endsWith('available'))).toHaveLength(1);
   expect(readFileSync(join(harness.allowed, 'available'), 'utf8')).toBe('new');
   expect(readlinkSync(join(harness.allowed, 'enabled'))).toBe('available');
+});
+
+test('an update keeps a file that two of its certificates share through a link', async () => {
+  const { allowed, stateDir, etc } = new LinuxAgentHarness();
+  const kept = { path: join(allowed, 'ca.pem'), content: 'ca', mode: 0o644 };
+  const request = { sslFolder: 'ssl', standardFiles: [], helperFiles: [], helperDirectories: [] };
+  const plan = (keptFiles: (typeof kept)[]) =>
+    planFiles(
+      {
+        ...request,
+        keptFiles,
+        readOwnKeys: async () => ({ seed: undefined, csrKeyPem: undefined, csrPem: undefined }),
+      },
+      { config_dir: join(etc, 'node'), state_dir: stateDir, allowed_paths: [allowed] },
+    );
+  expect(new Set((await plan([kept, { ...kept }])).files.map(({ path }) => path))).toEqual(
+    new Set([kept.path]),
+  );
+  await expect(plan([kept, { ...kept, content: 'other' }])).rejects.toMatchObject({
+    refusal: { reason: 'ARGUMENT_INVALID' },
+  });
 });
 
 test('a link that stays inside allowed_paths is written through', async () => {

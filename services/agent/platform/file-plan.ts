@@ -2,7 +2,6 @@
 
 import { statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import type { FilePlan, FilePlanRequest } from '../../../shared/agent/core/platform.js';
 import { RefusedError, type Violation } from '../../../shared/agent/core/refusal.js';
 import type { DirectoryPlan, FileContent } from '../../../shared/agent/state/files.js';
@@ -84,29 +83,30 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
       );
     }
   }
-  for (const file of request.keptFiles ?? [])
-    await attempt('credentials', () => add({ ...file, path: policy.resolve(file.path) }));
-  const byTarget = new Map<string, { readonly name: string; readonly planned: FileContent }>();
+  // A copied tree can have a file under two names, of which one is a link on the node, as in nginx's sites-enabled.
+  const byTarget = new Map<string, { readonly name: string; readonly file: FileContent }>();
   const repeats = new Set<FileContent>();
+  const addNamed = (name: string, file: FileContent) => {
+    const twin = byTarget.get(file.path);
+    if (twin !== undefined && !isSameFile(twin.file, file))
+      throw new Error(
+        `${twin.name} and ${name} are one file on this node, because of a link, but differ; deliver only one of them`,
+      );
+    add(file);
+    if (twin === undefined) byTarget.set(file.path, { name, file });
+    else repeats.add(file);
+  };
+  for (const file of request.keptFiles ?? [])
+    await attempt('credentials', () => addNamed(file.path, { ...file, path: policy.resolve(file.path) }));
   for (const [index, file] of request.helperFiles.entries()) {
     const plan = await locate(`files[${index}]`, file);
     if (plan === undefined) continue;
     // A provisioner that has lost the node's delivery does not know the owner of a renewed file.
     const old =
       file.owner || file.group ? undefined : request.renewed?.files.find(({ path }) => path === plan.path);
-    const planned = { ...(old ?? plan), content: file.content };
-    await attempt(`files[${index}].path`, () => add(planned));
-    // A copied tree can have a file under two names, of which one is a link on the node, as in nginx's sites-enabled.
-    const twin = byTarget.get(plan.path);
-    if (twin === undefined || twin.name === file.path) {
-      byTarget.set(plan.path, { name: file.path, planned });
-      continue;
-    }
-    repeats.add(planned);
-    if (!isDeepStrictEqual(twin.planned, planned)) {
-      const description = `${twin.name} and ${file.path} are one file on this node, because of a link, but differ; deliver only one of them`;
-      violations.push({ field: 'files', description });
-    }
+    // A conflict concerns two entries, so it has no index.
+    const field = byTarget.has(plan.path) ? 'files' : `files[${index}].path`;
+    await attempt(field, () => addNamed(file.path, { ...(old ?? plan), content: file.content }));
   }
   const distinct = files.filter((file) => !repeats.has(file));
   if (violations.length === 0 && !request.renewed)
@@ -131,6 +131,11 @@ async function standardFiles({ standardFiles: files, readOwnKeys }: FilePlanRequ
     ...keyFilesOf(await readOwnKeys(), files),
     ...files.map((file) => ({ ...file, path: file.path.replace(/^opa\//, 'policies/rego/') })),
   ];
+}
+
+function isSameFile(a: FileContent, b: FileContent): boolean {
+  const hasSameContent = Buffer.from(a.content).equals(Buffer.from(b.content));
+  return hasSameContent && a.mode === b.mode && a.uid === b.uid && a.gid === b.gid;
 }
 
 function isRoot(): boolean {

@@ -98,7 +98,7 @@ export type SslFolder =
   | { readonly ok: false; readonly problem: string };
 
 export interface FilePlan {
-  /** Ends with one entry for each of `helperFiles`, in their order. Two of those are equal if a link makes them one file. */
+  /** Ends with one entry for each of `helperFiles`, in their order. Two entries are equal if a link makes them one file. */
   readonly files: readonly FileContent[];
   readonly directories: readonly DirectoryPlan[];
   /** The symbolic links in the requested paths. */

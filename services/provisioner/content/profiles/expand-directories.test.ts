@@ -45,7 +45,7 @@ describe('a directory source', () => {
       'app/tls/ca-key.pem contains a private key',
     );
     const utf16 = Buffer.from(`\ufeff${pem('MIGH')}`, 'utf16le');
-    for (const key of [utf16, JSON.stringify(pem('MIGH'))])
+    for (const key of [utf16, JSON.stringify(pem('MIGH')), pem('MIGH').replaceAll('\n', '\\n\\\n')])
       await expect(loaded(tree, { 'app/key': key })).rejects.toThrow('contains a private key');
     await loaded(tree, { 'app/key.json': JSON.stringify(pem('{{ secrets.key }}')) });
     const templates = oneProfile('files: [{ path: /etc/app, template: app }]');
