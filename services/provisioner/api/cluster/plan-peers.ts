@@ -78,8 +78,8 @@ export class ClusterPlanPeers implements PlanPeers {
   }
 
   /**
-   * Sends a candidate to the other members, and returns the names of those that find it invalid. Never rejects, because a
-   * plan can do without any of them.
+   * Sends a candidate to the other members, and never rejects. Returns the members of another release that have not loaded
+   * it, for whatever reason. A member of this release accepts the same files as this one, and a plan can do without it.
    */
   async offer({ profilesFile, files }: Bundle, signal: AbortSignal): Promise<string[]> {
     const { membership, peers } = this.#options;
@@ -90,14 +90,7 @@ export class ClusterPlanPeers implements PlanPeers {
     const results = await Promise.allSettled(
       members.map((member) => peers.loadCandidate(member, encoded, limits)),
     );
-    return members.filter((_, index) => isInvalidThere(results[index])).map(({ name }) => name);
+    const failed = members.filter((_, index) => results[index]?.status === 'rejected');
+    return failed.filter(({ version }) => version !== membership.self.version).map(({ name }) => name);
   }
-}
-
-function isInvalidThere(result: PromiseSettledResult<void> | undefined): boolean {
-  return (
-    result?.status === 'rejected' &&
-    result.reason instanceof RpcError &&
-    result.reason.reason === 'PROFILES_INVALID'
-  );
 }

@@ -38,3 +38,24 @@ test.each([
   await planPeers.plan('b', { identities: [], isFirstPage: true, timeoutMs }, new AbortController().signal);
   expect(planPeers.ownerOf('n1' as Identity)).toBe(owner);
 });
+
+test.each([
+  ['0.7.0', []],
+  ['0.6.0', ['b']],
+])(
+  'after a timeout of a member of %s, reports %j as not having loaded a candidate',
+  async (version, names) => {
+    const members = [
+      { ...self, version: '0.7.0' },
+      { ...other, version },
+    ];
+    const planPeers = new ClusterPlanPeers({
+      membership: { self: members[0], view: { members } } as unknown as Membership,
+      peers: { planShare: timingOut(), loadCandidate: timingOut() },
+      clock: new FakeClock(),
+    });
+    expect(
+      await planPeers.offer({ profilesFile: 'p.yaml', files: [] }, new AbortController().signal),
+    ).toEqual(names);
+  },
+);

@@ -30,7 +30,7 @@ export interface PublisherOptions extends CandidateSite, Pick<Runtime, 'clock' |
   readonly memberName: string | undefined;
   readonly requireNewerCommit: boolean;
   readonly peers: Pick<PeerSettings, 'describeObstacles' | 'differingMembers'>;
-  /** Sends a candidate to the other members, so that each can plan its own nodes. Returns those that find it invalid. */
+  /** Sends a candidate to the other members, so that each can plan its own nodes. Returns those that may be unable to use it. */
   readonly offer?: (bundle: Bundle, signal: AbortSignal) => Promise<readonly string[]>;
   readonly rollouts: Pick<Rollouts, 'stop'>;
   readonly logId: () => string;
@@ -88,13 +88,16 @@ export class Publisher {
     await this.#checkMembers();
     // Loading refreshes the revision in use. The candidate is compared with that, so it must not be older than `history`.
     const history = await store.history();
-    const [loaded, rejecters = []] = await Promise.all([this.load(bundle, signal), offer?.(bundle, signal)]);
+    const [loaded, unconfirmed = []] = await Promise.all([
+      this.load(bundle, signal),
+      offer?.(bundle, signal),
+    ]);
     const { candidate } = loaded;
     const { id } = candidate;
     // An older member may lack a feature that the files use, and would then have no profiles at all.
-    if (rejecters.length > 0) {
+    if (unconfirmed.length > 0) {
       this.#candidates.delete(id);
-      const message = `cannot publish: these members cannot load the files, so upgrade them first: ${rejecters.join(', ')}`;
+      const message = `cannot publish: these members run another release and did not load the files, so upgrade them first: ${unconfirmed.join(', ')}`;
       throw new ControlError('NOT_NOW', 'MEMBERS_DIFFER', message);
     }
     const currentId = history.publications[0]?.id ?? '';
