@@ -1,3 +1,3 @@
 // Names the latest release before this version. The upgrade test builds it from git.
 
-export const previousRelease = { version: '0.6.0', commit: '4fc358ac5a85adb46317c2040cf264cfbbb6263b' };
+export const previousRelease = { version: '0.7.0', commit: 'ee4892b52e88f84e911398e94487d1cead88aef1' };
