@@ -26,7 +26,7 @@ function isTest(path: string): boolean {
 }
 
 function parseImports(from: string, text: string): Import[] {
-  return [...text.matchAll(/\b(?:from|import)[\s(]+'(\.[^']*)\.js'/g)].map(([, specifier]) => ({
+  return [...text.matchAll(/\b(?:from|import)[\s(]+'(\.[^']*)\.(?:js|tsx?)'/g)].map(([, specifier]) => ({
     from,
     to: posix.join(posix.dirname(from), `${specifier}.ts`),
   }));
